@@ -72,7 +72,7 @@ type Task struct {
 	Facts []*node.Facts // of the machines that become nodes
 	Done  bool          // the plan was carried out, and had at least one step
 
-	// Committed is set if the plan failed after a commit point, so its purpose is achieved: see node.Step.Stands.
+	// Committed is set if the plan failed after a commit point, so its purpose is achieved: see node.Step.CommitPoint.
 	Committed bool
 	// Operation is the open operation that the task resumes or undoes. Plan then shows the steps that are left.
 	Operation *operation.Operation

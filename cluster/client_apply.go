@@ -61,7 +61,7 @@ type AppliedPlan struct {
 //
 // All plans are first made from forecasts, for s.Review. Each is made again when its turn has
 // come, and passed to Approve unless it goes beyond its forecast. If a plan fails, the earlier
-// ones stay. The error's Stood names them (see operation.Stood), and another Apply continues.
+// ones stay. The error's CommitPoint names them (see operation.CommitPointOf), and another Apply continues.
 func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*Application, error) {
 	q := queueSpec{place: c.newPlace(c.readClusterOrMachines), mode: waitInAttempt}
 	once := *c
@@ -257,6 +257,6 @@ func (a *Application) stoppedAt(i int, err error) error {
 		done = append(done, p.What)
 	}
 	committed := fmt.Sprintf("apply stopped at plan %d of %d (%s) and can be run again to continue; completed so far: %s%s",
-		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), text.OrNothing("; ", operation.Stood(err)))
+		i+1, len(a.Plans), a.Plans[i].What, strings.Join(done, ", "), text.OrNothing("; ", operation.CommitPointOf(err)))
 	return withCommitted(err, committed)
 }

@@ -137,7 +137,7 @@ func (r *removeRun) plan(ctx context.Context) (err error) {
 // rolled back. It returns nil for any other failure, and for an interrupt.
 func failedKeyChange(ctx context.Context, t *Task, err error) problem.Problems {
 	undone, isUndone := errors.AsType[*operation.UndoneError](err)
-	haveNodesLeft := isUndone && undone.Stood != ""
+	haveNodesLeft := isUndone && undone.CommitPoint != ""
 	if !haveNodesLeft || !t.Plan.Rekeys() || t.hasLockedOut {
 		return nil
 	}
@@ -149,7 +149,7 @@ func failedKeyChange(ctx context.Context, t *Task, err error) problem.Problems {
 
 	ps := asWarnings(undone.Cause)
 	ps.AddUndone(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", howto.Tool("key", "rotate")),
-		"a step failed and was rolled back, so the authkey was not rotated even though %s", undone.Stood)
+		"a step failed and was rolled back, so the authkey was not rotated even though %s", undone.CommitPoint)
 	return ps
 }
 

@@ -55,7 +55,7 @@ func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, e
 		if isRepeatable(t, err) {
 			mayRetry := q.place.PrepareRetry(ctx, t.attempt, err)
 			if mayRetry {
-				committed = cmp.Or(operation.Stood(err), committed)
+				committed = cmp.Or(operation.CommitPointOf(err), committed)
 				continue
 			}
 		}
@@ -63,7 +63,7 @@ func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, e
 		q.place.Leave()
 		err = t.withDeadline(ctx, t.rootCauses(err))
 		if err != nil && committed != "" {
-			err = withCommitted(err, cmp.Or(operation.Stood(err), committed))
+			err = withCommitted(err, cmp.Or(operation.CommitPointOf(err), committed))
 		}
 		if err == nil && t.Plan != nil && (t.Done || len(t.Plan.Steps) == 0) {
 			c.reportUndone(t.Plan.Notes)
@@ -119,13 +119,13 @@ func isRepeatable(t *Task, err error) bool {
 // withCommitted returns err with another description of the changes that remain in effect.
 func withCommitted(err error, committed string) error {
 	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
-		open.Stood = committed
+		open.CommitPoint = committed
 		return err
 	}
 	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
 		err = undone.Cause
 	}
-	return &operation.UndoneError{Cause: err, Stood: committed}
+	return &operation.UndoneError{Cause: err, CommitPoint: committed}
 }
 
 // newPlace returns a place in the queue of the nodes that read finds. LockTimeout counts from now.
@@ -173,7 +173,7 @@ func (c *Client) readEachMachine(ctx context.Context, targets []node.PlanNode) (
 // withDeadline makes a refusal match context.DeadlineExceeded if the deadline of ctx passed during planning. Nodes that
 // had not answered by then look offline to the planners, so in that case the refusal is replaced by a list of them.
 func (t *Task) withDeadline(ctx context.Context, err error) error {
-	isRefusal := isRepeatable(t, err) && !t.attempt.IsPlanned && operation.Stood(err) == ""
+	isRefusal := isRepeatable(t, err) && !t.attempt.IsPlanned && operation.CommitPointOf(err) == ""
 	isUsage := problem.ProblemsOf(err).Has(problem.Usage)
 	isLatePlan := errors.Is(err, errLatePlan) // it matches the default cause, but names no nodes
 	isExplained := errors.Is(err, context.Cause(ctx)) && !isLatePlan

@@ -91,8 +91,8 @@ func TestAnAddThatWasOvertakenWhileItInstalledTriesAgain(t *testing.T) {
 		holdOnApproval(t, w.World, c, "n1")
 		c.LockTimeout = 5 * time.Second
 		_, err := c.Add(t.Context(), fromN1, addSpec("n3"), true)
-		if !problem.ProblemsOf(err).HasCode(problem.CodeHeld, "n1") || operation.Stood(err) != "corosync remains installed" {
-			t.Errorf("got %v, with %q", err, operation.Stood(err))
+		if !problem.ProblemsOf(err).HasCode(problem.CodeHeld, "n1") || operation.CommitPointOf(err) != "corosync remains installed" {
+			t.Errorf("got %v, with %q", err, operation.CommitPointOf(err))
 		}
 	})
 }
@@ -372,8 +372,8 @@ func TestApplyPlansAnewWhenItsTurnComes(t *testing.T) {
 			}
 			a, err := c.Apply(t.Context(), fromN1, cluster.ApplySpec{File: file})
 			if isOver := lasts > c.LockTimeout; len(a.Plans) != 2 || !a.Plans[0].Done || a.Plans[1].Done == isOver || (err != nil) != isOver ||
-				strings.Contains(operation.Stood(err), "completed so far: "+a.Plans[0].What) != isOver {
-				t.Errorf("%d plans: %v, with %q", len(a.Plans), err, operation.Stood(err))
+				strings.Contains(operation.CommitPointOf(err), "completed so far: "+a.Plans[0].What) != isOver {
+				t.Errorf("%d plans: %v, with %q", len(a.Plans), err, operation.CommitPointOf(err))
 			}
 		})
 	}

@@ -203,7 +203,7 @@ func (c *Client) executeTask(ctx context.Context, t *Task, nodes map[string]node
 
 	err := c.runPlan(ctx, t.Plan, nodes)
 	t.Done = err == nil
-	t.Committed = operation.Stood(err) != ""
+	t.Committed = operation.CommitPointOf(err) != ""
 	if t.Done {
 		c.listLeftovers(ctx, t.Plan, nodes)
 	} else if mayLeaveNodesBehind(t, err) {

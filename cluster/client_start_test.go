@@ -94,7 +94,7 @@ func TestStartOfAllWaitsForQuorumWhereAllRunWithoutIt(t *testing.T) {
 		c.Report = atStep{"wait for the cluster to become quorate", func() { plug(comesBack) }}
 		c.Approve = func(_ context.Context, task *cluster.Task) (bool, error) {
 			for _, s := range task.Plan.Steps {
-				s.Do.Want.Deadline = time.Millisecond
+				s.Do.Postcondition.Deadline = time.Millisecond
 			}
 			return true, nil
 		}

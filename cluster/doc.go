@@ -18,7 +18,7 @@
 //     it is done.
 //   - An Act is a list of Ops and the nodes that carry them out, all at the same time.
 //   - An Op is one action on one node, such as writing a file or starting a unit.
-//   - A Want is the state of the cluster that an Act waits for after its Ops, such as
+//   - A Postcondition is the state of the cluster that an Act waits for after its Ops, such as
 //     a membership with quorum.
 //   - An Entry is one operation in the journal of one node. It holds the Plan, who
 //     began it, and a log of what was done on that node.

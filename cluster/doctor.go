@@ -176,7 +176,7 @@ type examination struct {
 // examine reads the cluster in full detail, and finds the causes of its problems. The caller closes the nodes.
 func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examination, err error) {
 	conn := c.Connector.Fresh()
-	conn.Closely = true
+	conn.Examine = true
 	e := &examination{client: *c}
 	e.client.Connector = conn
 

@@ -34,7 +34,7 @@ func FuzzJournal(f *testing.F) {
 					}
 				}
 			}
-			_ = o.Stood()
+			_ = o.CommitPoint()
 			if _, err := json.Marshal(o); err != nil {
 				t.Error(err)
 			}

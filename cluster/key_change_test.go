@@ -40,7 +40,7 @@ func TestOnlyAFailedChangeOfTheKeyIsAWarning(t *testing.T) {
 				if tt.isInterrupted {
 					interrupt(cause)
 				}
-				return &operation.UndoneError{Cause: cause, Stood: tt.committed}
+				return &operation.UndoneError{Cause: cause, CommitPoint: tt.committed}
 			}
 
 			removal, err := c.Delete(ctx, fromN1, spec)

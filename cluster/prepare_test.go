@@ -178,13 +178,13 @@ func TestAPreparationIsShownWithThePlanThatFollows(t *testing.T) {
 func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 	prepared := []string{aptDownload, aptInstall, ufwOpen, ufwClose}
 	for name, c := range map[string]struct {
-		fails     string // the command, on n2
-		starts    bool   // corosync starts
-		code      problem.Code
-		remedy    string
-		stood     string
-		onOthers  []string
-		onTheNode []string
+		fails       string // the command, on n2
+		starts      bool   // corosync starts
+		code        problem.Code
+		remedy      string
+		commitPoint string
+		onOthers    []string
+		onTheNode   []string
 	}{
 		"a download": {
 			fails: aptDownload, starts: true, code: problem.CodePackages,
@@ -192,14 +192,14 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 			onOthers: []string{aptDownload},
 		},
 		"an installation": {
-			fails: aptInstall, starts: true, code: problem.CodePackages, stood: "corosync remains installed",
+			fails: aptInstall, starts: true, code: problem.CodePackages, commitPoint: "corosync remains installed",
 			onOthers: []string{aptDownload, aptInstall}, onTheNode: []string{aptDownload},
 		},
 		"a port": {
-			fails: ufwOpen, starts: true, code: problem.CodeStep, stood: "corosync remains installed",
+			fails: ufwOpen, starts: true, code: problem.CodeStep, commitPoint: "corosync remains installed",
 			onOthers: prepared, onTheNode: []string{aptDownload, aptInstall, ufwClose},
 		},
-		"the cluster": {code: problem.CodeStep, stood: "corosync remains installed", onOthers: prepared, onTheNode: prepared},
+		"the cluster": {code: problem.CodeStep, commitPoint: "corosync remains installed", onOthers: prepared, onTheNode: prepared},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, client := newBareWorld("n1", "n2", "n3")
@@ -222,8 +222,8 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 			if len(ps) != 1 || ps[0].Node != "n2" || ps[0].Code != c.code || c.remedy != "" && ps[0].Remedy != c.remedy {
 				t.Errorf("problems: %+v", ps)
 			}
-			if stood := operation.Stood(err); stood != c.stood {
-				t.Errorf("it says %q, not %q", stood, c.stood)
+			if commitPoint := operation.CommitPointOf(err); commitPoint != c.commitPoint {
+				t.Errorf("it says %q, not %q", commitPoint, c.commitPoint)
 			}
 			want := map[string][]string{"n1": c.onOthers, "n2": c.onTheNode, "n3": c.onOthers}
 			if diff := gocmp.Diff(want, map[string][]string{"n1": w.done["n1"], "n2": w.done["n2"], "n3": w.done["n3"]}); diff != "" {
@@ -287,7 +287,7 @@ func TestAnInterruptedPreparationIsResumedOrUndone(t *testing.T) {
 				w.NewAdmin()
 				found, err := client.Connector.FindOperations(t.Context(), []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}})
 				ops, nodes := found.Operations, found.Nodes
-				if err != nil || len(ops) != 1 || ops[0].Stood() != "corosync remains installed" {
+				if err != nil || len(ops) != 1 || ops[0].CommitPoint() != "corosync remains installed" {
 					t.Fatalf("operations %+v, %v", ops, err)
 				}
 				defer connect.CloseAll(nodes)

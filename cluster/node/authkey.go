@@ -13,8 +13,8 @@ func (f *Facts) keySize(path string) (int, error) {
 		return MaxKeySize, nil // the facts are about no other key file
 	case !f.Key.Exists:
 		return 0, fs.ErrNotExist
-	case f.Signs != nil && f.Signs.KeyMode != "":
-		return f.Signs.KeySize, nil
+	case f.Symptoms != nil && f.Symptoms.KeyMode != "":
+		return f.Symptoms.KeySize, nil
 	}
 	return MaxKeySize, nil
 }

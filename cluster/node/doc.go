@@ -4,12 +4,12 @@
 //   - An Identity decides which node of the cluster a machine is. During an operation,
 //     Entry.IsMachineOf does.
 //   - A Plan has Steps, a Step has Acts, and an Act has Ops. An Op is one action on one node.
-//   - A Want is the state of the cluster that an Act waits for.
+//   - A Postcondition is the state of the cluster that an Act waits for.
 //   - An Entry is one operation in the journal of a node.
 //   - A Node is a connected machine. NewShellNode returns the one that clusterctl uses. It
 //     runs the scripts of cluster/node/script, and parses their answers.
 //
-// The scripts that read facts are facts.sh, relied.sh and runtime.sh. Package cluster/node/op has the
+// The scripts that read facts are facts.sh, preconditions.sh and runtime.sh. Package cluster/node/op has the
 // kinds of Op, and names the script of each.
 // keeper.sh runs on the node while its network changes, even if clusterctl is gone. It brings the
 // old network back if clusterctl does not confirm the new one in time.
@@ -19,13 +19,13 @@
 //	plan.go                   plans as data
 //	op.go released.go         the public names of Ops, and the deprecated ones
 //	managed.go                what a plan may do on a node
-//	want_missing.go           what a Want still lacks, from what corosync reports
+//	postcondition.go          what a Postcondition still lacks, from what corosync reports
 //	quorum_without.go         whether members may stop: the votes that are left then
 //	journal.go                entries of the journal
 //	node.go shellnode.go      the interface Node, and a machine with a shell
 //	answer_cache.go           what the answers of many nodes share
 //	filter.go firewall.go     packet filters
-//	knock.go                  test packets between nodes
+//	test_packets.go           test packets between nodes
 //
 // docs/files-on-nodes.md lists all that clusterctl changes on a node.
 package node

@@ -13,8 +13,8 @@ import (
 	"clusterctl/cluster/node/script"
 )
 
-// Signs are the symptoms of trouble on a node. doctor reads them in the same round trip as the Facts.
-type Signs struct {
+// Symptoms are the signs of trouble on a node. doctor reads them in the same round trip as the Facts.
+type Symptoms struct {
 	Test       []string    // error lines of corosync -t; none: it accepts the file
 	Result     string      // how corosync's unit ended, in systemd's words: success, exit-code, signal, ...
 	Exit       string      // how its main process ended: "exit code 8", "signal 9"
@@ -93,14 +93,14 @@ type Interface struct {
 }
 
 // parseSymptoms reads the sections of script/doctor.sh; nil if the script did not run.
-func parseSymptoms(sec map[string]Section) *Signs {
+func parseSymptoms(sec map[string]Section) *Symptoms {
 	// Unchecked: the test's output has its exit status. The files need not exist. The unit and the process only explain a fault
 	// that the facts show.
 	if _, ok := sec["service"]; !ok {
 		return nil
 	}
 	r := script.NewReader(sec)
-	s := &Signs{Filter: ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...)), Test: parseTest(sec["test"].Unchecked())}
+	s := &Symptoms{Filter: ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...)), Test: parseTest(sec["test"].Unchecked())}
 	if _, asked := sec["daemon"]; asked {
 		s.Device = parseDeviceMember(sec)
 	}
@@ -237,7 +237,7 @@ func parseInterfaces(links, addrs string) []Interface {
 }
 
 // OnLink is the node's interface that has the address a; nil if none has.
-func (s *Signs) OnLink(a netip.Addr) *Interface {
+func (s *Symptoms) OnLink(a netip.Addr) *Interface {
 	for i := range s.Interfaces {
 		if slices.ContainsFunc(s.Interfaces[i].Addrs, func(p netip.Prefix) bool { return p.Addr().Unmap() == a }) {
 			return &s.Interfaces[i]

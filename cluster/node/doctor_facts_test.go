@@ -13,7 +13,7 @@ import (
 )
 
 // examined makes Facts of sections of script/doctor.sh.
-func examined(t *testing.T, sections ...string) *node.Signs {
+func examined(t *testing.T, sections ...string) *node.Symptoms {
 	t.Helper()
 	var b strings.Builder
 	for i := 0; i < len(sections); i += 2 {
@@ -24,11 +24,11 @@ func examined(t *testing.T, sections ...string) *node.Signs {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return f.Signs
+	return f.Symptoms
 }
 
 // As corosync 3.1.7 and systemd 252 print it on Debian 12.
-func TestSignsOfAStartThatFailed(t *testing.T) {
+func TestSymptomsOfAStartThatFailed(t *testing.T) {
 	s := examined(t,
 		"test", "Nov 29 11:28:12.042 notice  [MAIN  ] Corosync Cluster Engine  starting up\nNov 29 11:28:12.044 error   [MAIN  ] failed to parse bindnet address 'n5.storage.lan'\nNov 29 11:28:12.044 error   [MAIN  ] Corosync Cluster Engine exiting with status 8 at main.c:1443.\nexit status 8",
 		"log", `1764415600.000001 n1 systemd[1]: Starting corosync.service - Corosync Cluster Engine...
@@ -60,7 +60,7 @@ func TestSignsOfAStartThatFailed(t *testing.T) {
 }
 
 // As iproute2 6.1 prints it.
-func TestSignsOfInterfaces(t *testing.T) {
+func TestSymptomsOfInterfaces(t *testing.T) {
 	s := examined(t,
 		"ifaces", `1: lo: <LOOPBACK,UP,LOWER_UP> mtu 65536 qdisc noqueue state UNKNOWN mode DEFAULT group default qlen 1000\    link/loopback 00:00:00:00:00:00 brd 00:00:00:00:00:00
 3: link0@if9: <NO-CARRIER,BROADCAST,MULTICAST,UP> mtu 1500 qdisc noqueue state LOWERLAYERDOWN mode DEFAULT group default qlen 1000\    link/ether 52:5f:3d:7e:ba:c9 brd ff:ff:ff:ff:ff:ff link-netnsid 0
@@ -80,7 +80,7 @@ func TestSignsOfInterfaces(t *testing.T) {
 
 // What counts is whether a packet to the port gets past the rules, as nft 1.0.6
 // lists them.
-func TestSignsOfAFirewall(t *testing.T) {
+func TestSymptomsOfAFirewall(t *testing.T) {
 	chain := func(hook, policy string, rules ...string) string {
 		return "table inet fw { # handle 1\n\tchain c { # handle 1\n\t\ttype filter hook " + hook + " priority filter; policy " + policy + ";\n\t\t" +
 			strings.Join(rules, "\n\t\t") + "\n\t}\n}"
@@ -223,15 +223,15 @@ func TestSignsOfAFirewall(t *testing.T) {
 	}
 }
 
-func TestNoSignsWithoutAnExamination(t *testing.T) {
+func TestNoSymptomsWithoutAnExamination(t *testing.T) {
 	f, err := node.ParseFacts("n1", []byte("end 0 0\n\n"), time.Unix(0, 0), time.Unix(0, 0))
-	if err != nil || f.Signs != nil {
-		t.Errorf("%v, %v", f.Signs, err)
+	if err != nil || f.Symptoms != nil {
+		t.Errorf("%v, %v", f.Symptoms, err)
 	}
 }
 
 // Some file systems, such as Btrfs, have no fixed number of inodes, and report 0 free ones.
-func TestSignsOfFileSystems(t *testing.T) {
+func TestSymptomsOfFileSystems(t *testing.T) {
 	const head = "  Avail Inodes IFree Mounted on\n"
 	s := examined(t,
 		"space:0", "state\n/dev/shm\nwritable\n"+head+"0 409600 409583 /dev/shm",

@@ -74,7 +74,7 @@ func (n prepareShell) RunCommands(ctx context.Context, commands [][]string, limi
 // ParseEquipment reads what script/equipment.sh prints.
 func ParseEquipment(out []byte) (*Equipment, error) {
 	// Unchecked: a timeout is an error below. A tool that fails otherwise belongs to a service that the machine does not use. If
-	// a firewall is overlooked that way, Plan.Knock finds it.
+	// a firewall is overlooked that way, Plan.CheckConnectivity finds it.
 	sec, err := ParseSections(out)
 	if err != nil {
 		return nil, fmt.Errorf("failed to check packages and firewall: %w", err)

@@ -83,7 +83,7 @@ type Facts struct {
 
 	KeyUnloaded bool // the authkey was written after corosync last read it
 
-	Signs *Signs // symptoms of trouble; nil: the node was not examined
+	Symptoms *Symptoms // symptoms of trouble; nil: the node was not examined
 
 	IsUnmanaged bool // corosync is running, but systemd has not started it
 
@@ -202,7 +202,7 @@ func ParseFacts(node string, answer []byte, sent, received time.Time) (*Facts, e
 // parseFacts makes Facts from the output of the facts scripts. The scripts ran
 // between sent and received, on the clock of this machine.
 func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Time) (*Facts, error) {
-	// Unchecked: most sections are files that need not exist, and Relied asks for only a few. parseUnread notes the tools
+	// Unchecked: most sections are files that need not exist, and Preconditions asks for only a few. parseUnread notes the tools
 	// that have failed. Without df, a full disk shows when the journal is begun, before any change.
 	if len(out) > maxFacts {
 		return nil, fmt.Errorf("%s: response too large (%d bytes, limit %d)", node, len(out), maxFacts)
@@ -293,7 +293,7 @@ func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Tim
 	f.Filter = ParseFilter(sec["udpu-filter"].Unchecked()) // doctor reads the rules again, and reports a tool that fails
 	f.KnetPlugins = knet.Installed(text("knet-plugins"))
 	f.Csync2 = parseCsync2(sec)
-	f.Signs = parseSymptoms(sec)
+	f.Symptoms = parseSymptoms(sec)
 	if _, ok := sec["quorum"]; ok {
 		f.Runtime = parseRuntime(a, sec)
 	}

@@ -56,8 +56,8 @@ func TestTheLogOfCorosyncIsFoundInTheRootControlGroup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(f.Signs.Log) != 1 || f.Signs.Log[0].Text != "[MAIN ] it says why" {
-		t.Errorf("the log has %v", f.Signs.Log)
+	if len(f.Symptoms.Log) != 1 || f.Symptoms.Log[0].Text != "[MAIN ] it says why" {
+		t.Errorf("the log has %v", f.Symptoms.Log)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestNoRestartIfTheRequiredUnitsAreUnknown(t *testing.T) {
 	}
 }
 
-func TestSignsNameTheToolsThatFailed(t *testing.T) {
+func TestSymptomsNameTheToolsThatFailed(t *testing.T) {
 	got := parseSymptoms(map[string]Section{
 		"service": exited(0, ""), "filter": exited(124, ""), "log": exited(1, ""), "ifaces": exited(0, ""), "keystat": exited(1, ""),
 		"space:0": exited(127, ""), "space:1": exited(127, ""),

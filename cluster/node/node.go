@@ -24,9 +24,9 @@ type Node interface {
 	Facts(ctx context.Context, names []string) (*Facts, error)
 	// Examine reads the facts of the node and its symptoms of trouble.
 	Examine(ctx context.Context) (*Facts, error)
-	// Relied reads the journal and what a plan relies on (see Seen). The other
+	// Preconditions reads the journal and what a plan relies on (see Seen). The other
 	// facts are empty.
-	Relied(ctx context.Context) (*Facts, error)
+	Preconditions(ctx context.Context) (*Facts, error)
 	// Runtime reads what corosync reports. It returns nil if corosync does not run.
 	Runtime(ctx context.Context) (*Runtime, error)
 	// Lock takes the node's lock, or fails with *HeldError. It does not wait until

@@ -25,7 +25,7 @@ func Knocks(i, n int) (to []int) {
 	return to
 }
 
-// FactsScript reads what a node is, DoctorScript its signs of trouble, RuntimeScript
+// FactsScript reads what a node is, DoctorScript its symptoms, RuntimeScript
 // what corosync says there, and ChangeScript changes it.
 var (
 	FactsScript   = script.Named("facts_pacemaker.sh") + script.Named("facts_pve.sh") + script.Named("facts.sh")

@@ -35,10 +35,10 @@ func (p Ports) source() string {
 
 // Change is a change of a machine's firewall.
 type Change struct {
-	What     string
-	Ops      []Op       // each adds a rule
-	Do, Undo [][]string // the same change and its rollback, as commands for RunCommands
-	Stands   string     // what Undo leaves as it is; "": nothing
+	What        string
+	Ops         []Op       // each adds a rule
+	Do, Undo    [][]string // the same change and its rollback, as commands for RunCommands
+	CommitPoint string     // what Undo leaves as it is; "": nothing
 }
 
 // addRule adds a rule for the ports. See op.Firewall for place.

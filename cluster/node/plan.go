@@ -144,8 +144,8 @@ func (f *Facts) SeenState() Seen {
 	return s
 }
 
-// RelyOn records the state of the nodes that the plan was made from.
-func (p *Plan) RelyOn(facts ...*Facts) {
+// RecordPreconditions records the state of the nodes that the plan was made from.
+func (p *Plan) RecordPreconditions(facts ...*Facts) {
 	if p.Seen == nil {
 		p.Seen = map[string]Seen{}
 	}
@@ -195,17 +195,17 @@ type Step struct {
 	Do    Act    `json:"do"`
 	Undo  []Act  `json:"undo"` // run in this order if this step or a later one fails
 
-	// Stands marks the step as a commit point, and describes what is committed there. Once the next
+	// CommitPoint, if set, describes what is committed at this step. Once the next
 	// step has begun, a failure rolls back to here and no further.
-	Stands string `json:"stands,omitempty"`
+	CommitPoint string `json:"stands,omitempty"`
 
 	// Hook names a moment at which the admin's own check runs for the step's node. The check itself
 	// is never part of a plan, because a journal is not trusted.
 	Hook string `json:"hook,omitempty"`
 
-	// Asks is the stop to recheck before this step. It is set on the steps of a rolling run that take
+	// StopToRecheck is set on the steps of a rolling run that take
 	// a node down: the Executor asks again whether the node may stop.
-	Asks *risk.Stop `json:"asks,omitempty"`
+	StopToRecheck *risk.Stop `json:"asks,omitempty"`
 	// Compares lists the resources and guests that must run again, or else the step fails. It is set
 	// on the last step of a rolling run.
 	Compares *risk.Work `json:"compares,omitempty"`
@@ -227,20 +227,20 @@ func (s Step) SharesPhase(neighbour Step) bool {
 
 // Act is a list of operations that a set of nodes runs in parallel.
 type Act struct {
-	Nodes []string `json:"nodes"`
-	One   bool     `json:"one,omitempty"` // only one node runs them: the first that can
-	Ops   []Op     `json:"ops"`
-	Conf  string   `json:"conf,omitempty"`  // hash of the configuration that a reload is about to activate
-	Waits bool     `json:"waits,omitempty"` // the reload triggers wait_for_all, so all votes must be present
-	Want  *Want    `json:"want,omitempty"`  // the state to wait for after the operations
-	Carry []int    `json:"carry,omitempty"` // the links that carry the traffic while the act interrupts another; one must connect all members of Want
-	Soft  bool     `json:"soft,omitempty"`  // a failure is only a warning
-	Force bool     `json:"force,omitempty"` // reload even if that costs quorum
-	Leave []ID     `json:"leave,omitempty"` // nodes that are about to be stopped; refused if quorum needs their votes now
+	Nodes         []string       `json:"nodes"`
+	One           bool           `json:"one,omitempty"` // only one node runs them: the first that can
+	Ops           []Op           `json:"ops"`
+	Conf          string         `json:"conf,omitempty"`  // hash of the configuration that a reload is about to activate
+	Waits         bool           `json:"waits,omitempty"` // the reload triggers wait_for_all, so all votes must be present
+	Postcondition *Postcondition `json:"want,omitempty"`  // the state to wait for after the operations
+	Carry         []int          `json:"carry,omitempty"` // the links that carry the traffic while the act interrupts another; one must connect all members of Postcondition
+	Soft          bool           `json:"soft,omitempty"`  // a failure is only a warning
+	Force         bool           `json:"force,omitempty"` // reload even if that costs quorum
+	Leave         []ID           `json:"leave,omitempty"` // nodes that are about to be stopped; refused if quorum needs their votes now
 }
 
-// Want is a postcondition: the state of the cluster that a step waits for.
-type Want struct {
+// Postcondition is the state of the cluster that a step waits for.
+type Postcondition struct {
 	Members  []Member      `json:"members"`            // all of them see each other
 	Exactly  bool          `json:"exactly,omitempty"`  // and no other member
 	Gone     []ID          `json:"gone,omitempty"`     // no member sees these nodes
@@ -296,8 +296,8 @@ func (p *Plan) NodeNames() []string {
 func (p *Plan) Version() uint64 {
 	version := uint64(0)
 	for _, s := range p.Steps {
-		if s.Do.Want != nil {
-			version = max(version, s.Do.Want.Version)
+		if s.Do.Postcondition != nil {
+			version = max(version, s.Do.Postcondition.Version)
 		}
 	}
 	return version
@@ -323,13 +323,13 @@ func (p *Plan) Starts() bool {
 
 // FirstToUndo returns the index of the earliest step that a rollback undoes, if last is the index of
 // the last step that was begun. The steps before it are committed. commitPoint describes what they
-// have committed, or is "" if there is no commit point: see Step.Stands.
+// have committed, or is "" if there is no commit point: see Step.CommitPoint.
 func (p *Plan) FirstToUndo(last int) (first int, commitPoint string) {
 	for i, s := range p.Steps[:max(0, min(last+1, len(p.Steps)))] {
-		isPassedCommitPoint := s.Stands != "" && i < last
+		isPassedCommitPoint := s.CommitPoint != "" && i < last
 		if isPassedCommitPoint || s.Do.isIrreversible() {
 			first = i + 1
-			commitPoint = cmp.Or(s.Stands, commitPoint, op.TraitsOf(s.Do.Ops...).Committed)
+			commitPoint = cmp.Or(s.CommitPoint, commitPoint, op.TraitsOf(s.Do.Ops...).Committed)
 		}
 	}
 	return first, commitPoint

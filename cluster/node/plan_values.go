@@ -84,7 +84,7 @@ func (p *Plan) hasAddressOf(name string, f *Facts) bool {
 // NeedsQuorum reports whether an act makes members load a configuration under which the
 // cluster must stay quorate.
 func (a Act) NeedsQuorum() bool {
-	return a.Conf != "" && !a.Force && (a.Want == nil || a.Want.Quorate)
+	return a.Conf != "" && !a.Force && (a.Postcondition == nil || a.Postcondition.Quorate)
 }
 
 // ConfigOf returns the planned configuration with this hash.
@@ -98,10 +98,10 @@ func (p *Plan) ConfigOf(hash string) (corosyncconf.Config, error) {
 
 // StopsVoters reports whether an act stops nodes of a cluster that must stay quorate.
 func (a Act) StopsVoters() bool {
-	if len(a.Leave) == 0 || a.Want == nil || !a.Want.Quorate {
+	if len(a.Leave) == 0 || a.Postcondition == nil || !a.Postcondition.Quorate {
 		return false
 	}
-	return len(a.Want.Members) != 1 || !slices.Contains(a.Leave, a.Want.Members[0].ID)
+	return len(a.Postcondition.Members) != 1 || !slices.Contains(a.Leave, a.Postcondition.Members[0].ID)
 }
 
 // ChangesRunningCluster reports whether the plan is for a cluster that was running: corosync
@@ -120,8 +120,8 @@ func (p *Plan) AwaitedMembers() []Member {
 	var members []Member
 	for _, step := range p.Steps {
 		for _, act := range append([]Act{step.Do}, step.Undo...) {
-			if act.Want != nil {
-				members = append(members, act.Want.Members...)
+			if act.Postcondition != nil {
+				members = append(members, act.Postcondition.Members...)
 			}
 		}
 	}

@@ -137,8 +137,8 @@ func (n *shellNode) Examine(ctx context.Context) (*Facts, error) {
 	return n.runFacts(ctx, examineCall, nil)
 }
 
-func (n *shellNode) Relied(ctx context.Context) (*Facts, error) {
-	f, err := n.runFacts(ctx, reliedCall, nil)
+func (n *shellNode) Preconditions(ctx context.Context) (*Facts, error) {
+	f, err := n.runFacts(ctx, preconditionsCall, nil)
 	if unread := f.Unread(); len(unread) > 0 {
 		return nil, unread
 	}
@@ -362,11 +362,11 @@ var SectionsScript = script.Named("sections.sh")
 
 // These scripts run on all nodes at once. They are loaded here, so that all nodes share one text.
 var (
-	factsCall   = script.Named("facts")
-	examineCall = script.Named("examine")
-	reliedCall  = script.Named("relied")
-	runtimeCall = script.Named("runtime")
-	lockScript  = script.Named("lock.sh")
+	factsCall         = script.Named("facts")
+	examineCall       = script.Named("examine")
+	preconditionsCall = script.Named("preconditions")
+	runtimeCall       = script.Named("runtime")
+	lockScript        = script.Named("lock.sh")
 )
 
 // Script returns one of the scripts that clusterctl runs on nodes, such as "invite.sh" or "facts". It panics if there is none.

@@ -34,6 +34,6 @@ func (n *shellNode) Votes(ctx context.Context) (status quorum.Status, err error)
 }
 
 // NeedsOnlyVotes reports whether members and votes show all that w wants.
-func (w Want) NeedsOnlyVotes() bool {
-	return w.Version == 0 && len(w.Links) == 0 && len(w.Cmap) == 0 && !w.Device
+func (p Postcondition) NeedsOnlyVotes() bool {
+	return p.Version == 0 && len(p.Links) == 0 && len(p.Cmap) == 0 && !p.Device
 }

@@ -127,7 +127,7 @@ func (n damagedJournal) Journal(ctx context.Context, op string) (*node.Entry, er
 	if err == nil {
 		return e, nil
 	}
-	f, ferr := n.Relied(ctx)
+	f, ferr := n.Preconditions(ctx)
 	if ferr != nil {
 		return nil, err
 	}

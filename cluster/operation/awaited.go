@@ -14,7 +14,7 @@ import (
 )
 
 // This file says what a wait is waiting for, in words that follow "waiting for". They are derived from the
-// Ops and the Want of a step, so the plans in older journals have them too.
+// Ops and the Postcondition of a step, so the plans in older journals have them too.
 
 // awaitedInStep describes what these nodes have yet to finish in a step.
 func awaitedInStep(step node.Step, names []string) string {
@@ -23,7 +23,7 @@ func awaitedInStep(step node.Step, names []string) string {
 	return cmp.Or(op.Awaited(ops, where), fmt.Sprintf(`%s to finish the step "%s"`, where, step.What))
 }
 
-// condition is the part of a Want that a member does not see yet.
+// condition is the part of a Postcondition that a member does not see yet.
 type condition struct {
 	what   string // "link 1 to n3"
 	where  string // the format that adds the waiting members to what; "": "%s on %s"
@@ -52,8 +52,8 @@ func (c condition) on(names []string) string {
 }
 
 // awaitedState returns the condition for which w.WhatIsMissing has given a reason. It has the same order.
-func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
-	reason := w.WhatIsMissing(rt)
+func awaitedState(plan *node.Plan, post node.Postcondition, rt *node.Runtime) condition {
+	reason := post.WhatIsMissing(rt)
 	switch {
 	case rt == nil:
 		return notStarted()
@@ -61,10 +61,10 @@ func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
 		return condition{what: "corosync to respond", detail: reason}
 	}
 
-	absent := lists.Filter(w.Members, func(m node.Member) bool { return !session.HasMember(rt.Quorum, m.ID) })
-	lingering := lists.Filter(w.Gone, func(id node.ID) bool { return session.HasMember(rt.Quorum, id) })
-	lacks := func(part node.Want) bool {
-		part.Members = w.Members
+	absent := lists.Filter(post.Members, func(m node.Member) bool { return !session.HasMember(rt.Quorum, m.ID) })
+	lingering := lists.Filter(post.Gone, func(id node.ID) bool { return session.HasMember(rt.Quorum, id) })
+	lacks := func(part node.Postcondition) bool {
+		part.Members = post.Members
 		return part.WhatIsMissing(rt) != ""
 	}
 
@@ -73,15 +73,15 @@ func awaitedState(plan *node.Plan, w node.Want, rt *node.Runtime) condition {
 		return condition{what: problem.AndList(node.MemberNames(absent)) + " to join", where: "%s %s", cause: whyApart(rt, absent)}
 	case len(lingering) > 0:
 		return condition{what: nameOfID(plan, lingering[0]) + " to leave the membership"}
-	case lacks(node.Want{Exactly: w.Exactly}):
+	case lacks(node.Postcondition{Exactly: post.Exactly}):
 		return condition{what: "unexpected nodes to leave the membership"}
-	case lacks(node.Want{Quorate: w.Quorate}):
+	case lacks(node.Postcondition{Quorate: post.Quorate}):
 		votes := fmt.Sprintf("%d of %d votes present, %d required", status.Total, status.Expected, status.Quorum)
 		return condition{what: "quorum", detail: votes}
-	case lacks(node.Want{Expected: w.Expected}):
-		return condition{what: fmt.Sprintf("expected votes to change from %d to %d", status.Expected, w.Expected)}
-	case lacks(node.Want{Version: w.Version, Later: w.Later}):
-		return condition{what: fmt.Sprintf("corosync to load config_version %d", w.Version), detail: reason}
+	case lacks(node.Postcondition{Expected: post.Expected}):
+		return condition{what: fmt.Sprintf("expected votes to change from %d to %d", status.Expected, post.Expected)}
+	case lacks(node.Postcondition{Version: post.Version, Later: post.Later}):
+		return condition{what: fmt.Sprintf("corosync to load config_version %d", post.Version), detail: reason}
 	}
 	return condition{what: "the new settings to take effect", detail: reason}
 }
@@ -105,14 +105,14 @@ func whyApart(rt *node.Runtime, absent []node.Member) string {
 }
 
 // awaitedConnection returns the condition for which w.MissingConnection has given a reason.
-func awaitedConnection(w node.Want, m node.Member, rt *node.Runtime) condition {
-	for _, link := range w.Links {
-		if (node.Want{Members: w.Members, Links: []int{link}}).MissingLinks(m, rt) == "" {
+func awaitedConnection(post node.Postcondition, m node.Member, rt *node.Runtime) condition {
+	for _, link := range post.Links {
+		if (node.Postcondition{Members: post.Members, Links: []int{link}}).MissingLinks(m, rt) == "" {
 			continue
 		}
 
 		stateTo := node.LinkStates(rt, link)
-		down := lists.Filter(w.Members, func(other node.Member) bool {
+		down := lists.Filter(post.Members, func(other node.Member) bool {
 			return other.ID != m.ID && stateTo(other.ID) != quorum.Connected
 		})
 		c := condition{what: fmt.Sprintf("link %d to %s", link, problem.AndList(node.MemberNames(down))), where: "%s from %s"}

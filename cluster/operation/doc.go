@@ -9,7 +9,7 @@
 // file or keeping an unchanged one needs no space. So a full disk stops a rollback only if a replaced file has to be
 // put back, or if another program takes the space that the journal has freed.
 //
-// A plan may have commit points (Step.Stands). A rollback stops at the last one that was passed, and
+// A plan may have commit points (Step.CommitPoint). A rollback stops at the last one that was passed, and
 // the changes up to there are committed.
 //
 // # Where to start reading

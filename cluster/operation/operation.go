@@ -300,8 +300,8 @@ func (o *Operation) isComplete(step node.Step) bool {
 	return len(done) == len(step.Do.Nodes)
 }
 
-// Stood returns the commit point at which Undo would stop, or "". See Step.Stands.
-func (o *Operation) Stood() string {
+// CommitPoint returns the commit point at which Undo would stop, or "". See Step.CommitPoint.
+func (o *Operation) CommitPoint() string {
 	_, commitPoint := o.entry.Plan.FirstToUndo(o.lastBegun())
 	return cmp.Or(commitPoint, commitPointOfPaused(o.entry.Plan, o.lastBegun()))
 }
@@ -319,7 +319,7 @@ func (o *Operation) Left(undo bool) *node.Plan {
 	p.Notes = nil
 
 	if undo {
-		if o.Stood() == "" {
+		if o.CommitPoint() == "" {
 			p.Quorum.After = p.Quorum.Before
 		}
 		for _, s := range stepsToUndo(whole, o.lastMaybeBegun()) {

@@ -78,7 +78,7 @@ func isLastOfPhase(steps []node.Step, i int) bool {
 // wordedAsUndo returns a step with the progress text of its undo. remark is appended to that text.
 func wordedAsUndo(plan *node.Plan, step node.Step, remark string) node.Step {
 	step.Turn = ""
-	step.Stands = ""
+	step.CommitPoint = ""
 
 	changesConf := step.Do.HasOp(op.KindStageFile) || step.Do.HasOp(op.KindSwapFile)
 	returnsNodeToService := plan.Pauses && !op.Means(op.SpansTurns, step.Do.Ops...) && !changesConf

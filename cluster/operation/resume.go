@@ -121,7 +121,7 @@ func (r *run) checkNotBegunNodes(ctx context.Context) error {
 			continue
 		}
 
-		f, err := r.Connection(name).Relied(ctx)
+		f, err := r.Connection(name).Preconditions(ctx)
 		if err != nil {
 			return node.WrapError(name, err)
 		}
@@ -163,7 +163,7 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 	isRolledBackEverywhere := earlier.hasFinished && len(earlier.lateNodes) == 0
 	if isRolledBackEverywhere { // only the journal is still open
 		if err := r.newRollback(o.lastBegun(), earlier).verifyAndClose(ctx); err != nil {
-			return r.failedUndoError(ctx, err, o.Stood())
+			return r.failedUndoError(ctx, err, o.CommitPoint())
 		}
 		return nil
 	}
@@ -231,7 +231,7 @@ func (x *Executor) reopen(ctx context.Context, o *Operation, nodes map[string]no
 		r.Close()
 		return nil, nil, err
 	}
-	// The caller had only the open entries. A closed one may show a commit point, which Stood must name.
+	// The caller had only the open entries. A closed one may show a commit point, which CommitPoint must name.
 	maps.Copy(r.op.logs, o.logs)
 	return r, o, nil
 }

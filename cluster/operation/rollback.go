@@ -146,8 +146,8 @@ const maxLosses = 3
 // fails, the rollback must stop.
 func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) error {
 	deadline := time.Now() // until then, an unsafe act may wait to become safe
-	if act.Want != nil {
-		deadline = deadline.Add(act.Want.Deadline + rb.run.MoreTime())
+	if act.Postcondition != nil {
+		deadline = deadline.Add(act.Postcondition.Deadline + rb.run.MoreTime())
 	}
 
 	var done []string // the nodes that have run the act
@@ -240,9 +240,9 @@ func (rb *rollbackState) remainingAct(id string, act node.Act, seen session.Snap
 		act.Nodes = onePerMembership(act, seen)
 	}
 	if stopsNewVoters(act) {
-		want := *act.Want
-		want.Quorate = false // with wait_for_all, quorum may return only when the nodes are off the nodelist
-		act.Want = &want
+		post := *act.Postcondition
+		post.Quorate = false // with wait_for_all, quorum may return only when the nodes are off the nodelist
+		act.Postcondition = &post
 	}
 	if len(act.Ops) == 0 {
 		act.Nodes = nil // the journal gets no note, because the act is still to be done
@@ -271,8 +271,8 @@ func (rb *rollbackState) checkAct(whole, remaining node.Act, seen session.Snapsh
 	if err := rb.checkVoterStop(whole, remaining, seen); err != nil {
 		return err
 	}
-	if len(remaining.Carry) > 0 && remaining.Want != nil {
-		return checkLinkLoss(seen, remaining.Carry, remaining.Want.Members)
+	if len(remaining.Carry) > 0 && remaining.Postcondition != nil {
+		return checkLinkLoss(seen, remaining.Carry, remaining.Postcondition.Members)
 	}
 	return nil
 }
@@ -345,7 +345,7 @@ func hasPermanentFailure(err error) bool {
 // awaitEffect waits until the nodes see the effect of an act. It does not wait for nodes that are
 // lost meanwhile or run no corosync: they have their files, and can be started later.
 func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
-	if act.Want == nil {
+	if act.Postcondition == nil {
 		return nil
 	}
 
@@ -355,9 +355,9 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 			return errRollbackTimeout
 		}
 
-		want := rb.remainingWant(*act.Want, seen)
-		err := rb.run.await(ctx, want, rb.run.watchedDuring(act)...)
-		if err != nil && want.Quorate && rb.run.IsReopened() && rb.lacksOnlyQuorum(ctx, want) {
+		post := rb.remainingPostcondition(*act.Postcondition, seen)
+		err := rb.run.await(ctx, post, rb.run.watchedDuring(act)...)
+		if err != nil && post.Quorate && rb.run.IsReopened() && rb.lacksOnlyQuorum(ctx, post) {
 			// Quorum may return only with a later act. Each act has its own guards, and the verification reports a lasting loss.
 			rb.noQuorum = true
 			return nil
@@ -370,22 +370,22 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 	}
 }
 
-func (rb *rollback) lacksOnlyQuorum(ctx context.Context, want node.Want) bool {
-	want.Quorate, want.Deadline = false, time.Second
-	return rb.run.await(ctx, want) == nil
+func (rb *rollback) lacksOnlyQuorum(ctx context.Context, post node.Postcondition) bool {
+	post.Quorate, post.Deadline = false, time.Second
+	return rb.run.await(ctx, post) == nil
 }
 
-// remainingWant returns the part of w that a rollback can wait for. It ignores links, because a link
+// remainingPostcondition returns the part of post that a rollback can wait for. It ignores links, because a link
 // that is down may have caused the rollback. It requires quorum only if all members run.
-func (rb *rollbackState) remainingWant(w node.Want, seen session.Snapshot) node.Want {
-	running := lists.Filter(w.Members, func(m node.Member) bool { return seen.IsRunning(m.Name) })
-	canHaveQuorum := len(running) == len(w.Members) && !rb.noQuorum
+func (rb *rollbackState) remainingPostcondition(post node.Postcondition, seen session.Snapshot) node.Postcondition {
+	running := lists.Filter(post.Members, func(m node.Member) bool { return seen.IsRunning(m.Name) })
+	canHaveQuorum := len(running) == len(post.Members) && !rb.noQuorum
 
-	w.Members = running
-	w.Quorate = w.Quorate && canHaveQuorum
-	w.Later = true
-	w.Links = nil
-	return w
+	post.Members = running
+	post.Quorate = post.Quorate && canHaveQuorum
+	post.Later = true
+	post.Links = nil
+	return post
 }
 
 // verifyAndClose compares the nodes with their state from before, and closes the journal. It closes

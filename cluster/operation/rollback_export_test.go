@@ -50,8 +50,8 @@ func (r Rollback) Refuse(act node.Act) error {
 	return u.checkAct(act, act, seen)
 }
 
-// Awaited returns what can be awaited of a Want.
-func (r Rollback) Awaited(w node.Want) node.Want {
+// Awaited returns what can be awaited of a Postcondition.
+func (r Rollback) Awaited(post node.Postcondition) node.Postcondition {
 	u, seen := r.decide()
-	return u.remainingWant(w, seen)
+	return u.remainingPostcondition(post, seen)
 }

@@ -77,8 +77,8 @@ func (rb *rollbackState) afterEarlierRollback(id string, act node.Act, seen sess
 	if rb.isOvertaken(id, act.Nodes) {
 		act = rb.catchUpAct(id, act)
 	}
-	if act.Want != nil && rb.isOvertaken(id, node.MemberNames(act.Want.Members)) {
-		act.Want = nil // those members have another nodelist by now
+	if act.Postcondition != nil && rb.isOvertaken(id, node.MemberNames(act.Postcondition.Members)) {
+		act.Postcondition = nil // those members have another nodelist by now
 	}
 	return act
 }
@@ -92,7 +92,7 @@ func (rb *rollbackState) lateAct(act node.Act, seen session.Snapshot) node.Act {
 		act.Nodes = lists.Filter(act.Nodes, seen.IsRunning)
 	}
 
-	act.Want = nil
+	act.Postcondition = nil
 	act.Ops = op.Without(op.WithoutStarts(act.Ops), op.NeedsMembership)
 	if op.Means(op.AdmitsWork, act.Ops...) && !seen.HasQuorum(act.Nodes...) {
 		act.Soft = true // the node can be started only when the operation is closed, and start ends its drain
@@ -143,7 +143,7 @@ func (rb *rollbackState) stopsAllToReplaceConf(act node.Act) bool {
 // catchUpAct returns what remains of an overtaken act. The nodes that are behind get its files, and
 // are not started until they have caught up.
 func (rb *rollbackState) catchUpAct(id string, act node.Act) node.Act {
-	act.Want = nil
+	act.Postcondition = nil
 	act.Ops = op.WithoutStarts(act.Ops)
 	act.Nodes = lists.Filter(act.Nodes, func(name string) bool { return !act.One && !hasUndone(rb.logs[name], id) })
 	return act

@@ -48,15 +48,15 @@ func (rb *rollbackState) endsSplitBrain(now forecast) bool {
 
 // awaitEachSide is awaitEffect for partitions that stay apart. Waiting for the sides to join would end the rollback too early.
 func (rb *rollback) awaitEachSide(ctx context.Context, act node.Act, seen session.Snapshot) error {
-	if act.Want == nil {
+	if act.Postcondition == nil {
 		return nil
 	}
 
-	for _, side := range seen.GroupByMembership(node.MemberNames(act.Want.Members)) {
-		want := *act.Want
-		want.Members = lists.Filter(want.Members, func(m node.Member) bool { return slices.Contains(side, m.Name) })
-		want.Quorate = false
-		if err := rb.awaitEffect(ctx, node.Act{Want: &want}); err != nil {
+	for _, side := range seen.GroupByMembership(node.MemberNames(act.Postcondition.Members)) {
+		post := *act.Postcondition
+		post.Members = lists.Filter(post.Members, func(m node.Member) bool { return slices.Contains(side, m.Name) })
+		post.Quorate = false
+		if err := rb.awaitEffect(ctx, node.Act{Postcondition: &post}); err != nil {
 			return err
 		}
 	}
@@ -78,10 +78,10 @@ func (rb *rollbackState) losersFirst(act node.Act, seen session.Snapshot) (first
 		return act, false
 	}
 
-	if act.Want != nil {
-		want := *act.Want
-		want.Members = lists.Filter(want.Members, func(m node.Member) bool { return !slices.Contains(gaining, m.Name) })
-		first.Want = &want
+	if act.Postcondition != nil {
+		post := *act.Postcondition
+		post.Members = lists.Filter(post.Members, func(m node.Member) bool { return !slices.Contains(gaining, m.Name) })
+		first.Postcondition = &post
 	}
 	return first, true
 }
@@ -104,7 +104,7 @@ func (rb *rollbackState) checkReload(act node.Act, seen session.Snapshot) error 
 }
 
 // checkVoterStop refuses to stop nodes whose votes are needed for quorum. It judges the whole act,
-// because the remaining one may have lost its Want.
+// because the remaining one may have lost its Postcondition.
 func (rb *rollbackState) checkVoterStop(whole, remaining node.Act, seen session.Snapshot) error {
 	if !whole.StopsVoters() || rb.rejoinsStoppedNodes(remaining, seen) {
 		return nil

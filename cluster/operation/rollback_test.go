@@ -36,7 +36,7 @@ var (
 	all3    = []string{"n1", "n2", "n3"}
 	putBack = node.Act{Nodes: all3, Ops: []node.Op{{Kind: op.KindPutFile, Path: node.ConfPath, Blob: "back"}}}
 	start   = node.Act{Nodes: all3, Ops: []node.Op{{Kind: op.KindStartUnit, Unit: "corosync"}}}
-	reload  = node.Act{Nodes: all3, One: true, Ops: []node.Op{{Kind: op.KindReloadConf}}, Conf: "back", Want: &node.Want{
+	reload  = node.Act{Nodes: all3, One: true, Ops: []node.Op{{Kind: op.KindReloadConf}}, Conf: "back", Postcondition: &node.Postcondition{
 		Members: []node.Member{{Name: "n1", ID: 1}, {Name: "n2", ID: 2}, {Name: "n3", ID: 3}}, Quorate: true}}
 	again   = node.Act{Nodes: all3, Ops: []node.Op{{Kind: op.KindRestartUnit, Unit: "corosync", Name: "stop-n1"}}}
 	publish = node.Act{Nodes: all3, One: true, Ops: []node.Op{{Kind: op.KindPublishConf, Blob: "back"}}}
@@ -154,7 +154,7 @@ func TestUndoWaitsWhereItIsNotSafe(t *testing.T) {
 		return answers
 	}
 	stop, removal := again, reload
-	stop.Leave, stop.Want = []node.ID{1}, reload.Want
+	stop.Leave, stop.Postcondition = []node.ID{1}, reload.Postcondition
 	removal.Carry = []int{0}
 	tests := []struct {
 		name string
@@ -195,14 +195,14 @@ func TestUndoWaitsWhereItIsNotSafe(t *testing.T) {
 }
 
 func TestUndoAwaitsOnlyWhatCanCome(t *testing.T) {
-	want := node.Want{Members: reload.Want.Members, Quorate: true, Links: []int{0, 1}}
-	got := operation.Rollback{Plan: undoPlan(), Answers: together()}.Awaited(want)
+	post := node.Postcondition{Members: reload.Postcondition.Members, Quorate: true, Links: []int{0, 1}}
+	got := operation.Rollback{Plan: undoPlan(), Answers: together()}.Awaited(post)
 	if len(got.Members) != 3 || !got.Quorate || got.Links != nil {
 		t.Errorf("with all members: %+v", got)
 	}
 	answers := together()
 	answers["n2"] = nil
-	got = operation.Rollback{Plan: undoPlan(), Answers: answers}.Awaited(want)
+	got = operation.Rollback{Plan: undoPlan(), Answers: answers}.Awaited(post)
 	if slices.ContainsFunc(got.Members, func(m node.Member) bool { return m.Name == "n2" }) || len(got.Members) != 2 || got.Quorate {
 		t.Errorf("while n2 is stopped: %+v", got)
 	}

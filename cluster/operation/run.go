@@ -36,7 +36,7 @@ type Executor struct {
 	Patience time.Duration
 	// Hook runs the admin's own check for a node, at the moment that Step.Hook names. It may be nil.
 	Hook func(ctx context.Context, moment, node string) error
-	// Recheck judges the cluster again for a step with Asks or Compares, or for one that migrates
+	// Recheck judges the cluster again for a step with StopToRecheck or Compares, or for one that migrates
 	// guests back. An error fails the step, and warnings only delay it. It may be nil.
 	Recheck func(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error
 	// LookAround reads the whole cluster again, and returns the facts of the nodes that answer. The Executor
@@ -166,7 +166,7 @@ func (r *run) runStep(ctx context.Context, i int) error {
 	if err := r.work.CompareWork(ctx, step); err != nil {
 		return err
 	}
-	return r.awaitWant(ctx, step)
+	return r.awaitPostcondition(ctx, step)
 }
 
 // goOnDespite turns the failure of a soft step into a warning. If a node keeps its access, the job is incomplete.
@@ -185,19 +185,19 @@ func (r *run) goOnDespite(ctx context.Context, step node.Step, failure error) er
 	return nil
 }
 
-// awaitWant waits until the members see the state that the step is meant to produce.
-func (r *run) awaitWant(ctx context.Context, step node.Step) error {
-	want := step.Do.Want
+// awaitPostcondition waits until the members see the state that the step is meant to produce.
+func (r *run) awaitPostcondition(ctx context.Context, step node.Step) error {
+	post := step.Do.Postcondition
 	switch {
-	case want == nil:
+	case post == nil:
 		return nil
-	case want.Steady > 0:
-		return r.awaitSteady(ctx, *want)
-	case want.Most:
-		return r.awaitMost(ctx, *want)
+	case post.Steady > 0:
+		return r.awaitSteady(ctx, *post)
+	case post.Most:
+		return r.awaitMost(ctx, *post)
 	}
 
-	answers, err := r.awaitMembers(ctx, *want, r.watchedDuring(step.Do))
+	answers, err := r.awaitMembers(ctx, *post, r.watchedDuring(step.Do))
 	if err != nil {
 		return err
 	}
@@ -208,7 +208,7 @@ func (r *run) awaitWant(ctx context.Context, step node.Step) error {
 	if err := r.sendStep(ctx, step); err != nil {
 		return err
 	}
-	return r.await(ctx, *want)
+	return r.await(ctx, *post)
 }
 
 // endAfterFailure ends a run after the step with index failed has returned cause. It first restores
@@ -251,7 +251,7 @@ func (r *run) endAfterFailure(ctx context.Context, failed int, cause error) erro
 	if rollbackErr != nil {
 		return r.unfinishedError(cause, rollbackErr, commitPoint)
 	}
-	return &UndoneError{Cause: cause, Stood: commitPoint}
+	return &UndoneError{Cause: cause, CommitPoint: commitPoint}
 }
 
 // pausesForResume reports whether a failure pauses the operation instead of rolling it back.
@@ -299,11 +299,11 @@ func (r *run) awaitInterrupted(ctx context.Context, step node.Step) {
 		ended := r.Report("wait for the package manager to finish")
 		r.awaitLastCommand(ctx, step, op.TimeLimit(step.Do.Ops...))
 		ended(nil)
-	case step.Class == node.ClassStart && step.Do.Want != nil && slices.ContainsFunc(step.Undo, node.Act.StopsVoters):
+	case step.Class == node.ClassStart && step.Do.Postcondition != nil && slices.ContainsFunc(step.Undo, node.Act.StopsVoters):
 		// If the node joined while the rollback was stopping it, it would leave the others expecting its vote.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 		defer cancel()
-		_ = r.await(ctx, node.Want{Members: step.Do.Want.Members, Deadline: 10 * time.Second}) // the rollback counts the votes either way
+		_ = r.await(ctx, node.Postcondition{Members: step.Do.Postcondition.Members, Deadline: 10 * time.Second}) // the rollback counts the votes either way
 	}
 }
 

@@ -16,11 +16,11 @@ import (
 // rolled back on every node. The nodes keep the journal of the operation, unless
 // NotRestored is set.
 type UnfinishedOpError struct {
-	ID    string
-	Node  string // a node that took part, for the option -H
-	Cause error  // why the operation stopped
-	Undo  error  // why the rollback failed; nil if it was not tried
-	Stood string // the commit point at which the rollback stopped; "": none
+	ID          string
+	Node        string // a node that took part, for the option -H
+	Cause       error  // why the operation stopped
+	Undo        error  // why the rollback failed; nil if it was not tried
+	CommitPoint string // the commit point at which the rollback stopped; "": none
 
 	// NotRestored is set if the rollback ran to its end, but the cluster is not as it was. Undo
 	// then lists what differs, with remedies. The operation no longer blocks other changes.
@@ -56,18 +56,18 @@ func (e *UnfinishedOpError) Problems() problem.Problems {
 // UndoneError reports that an operation failed and was rolled back, to its last
 // commit point if it had reached one. The nodes were read afterwards, and are as they were.
 type UndoneError struct {
-	Cause error
-	Stood string // the commit point at which the rollback stopped; "": everything was rolled back
+	Cause       error
+	CommitPoint string // the commit point at which the rollback stopped; "": everything was rolled back
 }
 
-// Stood returns the commit point that a plan had passed when it failed with err, or "". The changes up
-// to that point are committed, and were not rolled back. See Step.Stands.
-func Stood(err error) string {
+// CommitPointOf returns the commit point that a plan had passed when it failed with err, or "". The changes up
+// to that point are committed, and were not rolled back. See Step.CommitPoint.
+func CommitPointOf(err error) string {
 	if u, ok := errors.AsType[*UndoneError](err); ok {
-		return u.Stood
+		return u.CommitPoint
 	}
 	if u, ok := errors.AsType[*UnfinishedOpError](err); ok {
-		return u.Stood
+		return u.CommitPoint
 	}
 	return ""
 }
@@ -77,7 +77,7 @@ func (e *UndoneError) Error() string { return e.Cause.Error() }
 func (e *UndoneError) Unwrap() error { return e.Cause }
 
 func (r *run) unfinishedError(cause, undo error, commitPoint string) *UnfinishedOpError {
-	e := &UnfinishedOpError{ID: r.Entry.ID, Node: r.Names()[0], Cause: cause, Undo: undo, Stood: commitPoint}
+	e := &UnfinishedOpError{ID: r.Entry.ID, Node: r.Names()[0], Cause: cause, Undo: undo, CommitPoint: commitPoint}
 
 	isFailure := func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored }
 	e.NotRestored = undo != nil && !slices.ContainsFunc(problem.ProblemsOf(undo), isFailure)

@@ -65,7 +65,7 @@ func (g *quorumGuard) checkStep(ctx context.Context, a node.Act) error {
 		return err
 	}
 	if a.StopsVoters() && r.Entry.Plan.Pauses {
-		return r.checkOthersUp(a.Want.Members, seen)
+		return r.checkOthersUp(a.Postcondition.Members, seen)
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func checkKeepersAnswer(a node.Act, seen session.Snapshot) error {
 		})
 	}
 
-	members := node.MemberNames(a.Want.Members)
+	members := node.MemberNames(a.Postcondition.Members)
 	hasAnswered := func(name string) bool { return len(seen.QuorumStatus(name).Members) > 0 }
 	areAllStopped := len(members) > 0 && len(lists.Filter(members, seen.IsStopped)) == len(members)
 	if areAllStopped || slices.ContainsFunc(members, hasAnswered) {
@@ -128,12 +128,12 @@ func checkStillTogether(a node.Act, seen session.Snapshot) error {
 // guardLinks refuses to remove or interrupt a link unless one of the links in a.Carry connects
 // all members right now.
 func (r *run) guardLinks(ctx context.Context, a node.Act) error {
-	if len(a.Carry) == 0 || a.Want == nil {
+	if len(a.Carry) == 0 || a.Postcondition == nil {
 		return nil
 	}
 
-	seen := r.AskNodes(ctx, node.MemberNames(a.Want.Members))
-	return checkLinkRemoval(a.Carry, a.Want.Members, seen)
+	seen := r.AskNodes(ctx, node.MemberNames(a.Postcondition.Members))
+	return checkLinkRemoval(a.Carry, a.Postcondition.Members, seen)
 }
 
 // checkLinkRemoval returns the reason why no link may be removed or interrupted now,

@@ -112,7 +112,7 @@ func newID(t time.Time) string {
 // know that the commit point was passed.
 func (r *run) noteWaitAfterCommit(ctx context.Context, i int) {
 	steps := r.Entry.Plan.Steps
-	followsCommitPoint := i > 0 && steps[i-1].Stands != ""
+	followsCommitPoint := i > 0 && steps[i-1].CommitPoint != ""
 	if !followsCommitPoint || !op.Means(op.AwaitsIdle, steps[i].Do.Ops...) {
 		return
 	}

@@ -71,7 +71,7 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 	facts := map[string]*node.Facts{}
 	states := map[string]node.Seen{}
 	err := node.Each(r.Names(), func(name string) error {
-		f, err := r.Connection(name).Relied(ctx)
+		f, err := r.Connection(name).Preconditions(ctx)
 		if err != nil {
 			return node.WrapError(name, err)
 		}

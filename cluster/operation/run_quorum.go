@@ -173,7 +173,7 @@ func describeChange(act node.Act) string {
 func keepersOf(act node.Act) []string {
 	switch {
 	case act.StopsVoters():
-		return node.MemberNames(lists.Filter(act.Want.Members, func(m node.Member) bool { return !slices.Contains(act.Leave, m.ID) }))
+		return node.MemberNames(lists.Filter(act.Postcondition.Members, func(m node.Member) bool { return !slices.Contains(act.Leave, m.ID) }))
 	case act.NeedsQuorum(), quorumcheck.StopsDeviceAlone(act):
 		return act.Nodes
 	}
@@ -275,7 +275,7 @@ func (r *run) checkOneQuorum(ctx context.Context, names []string) error {
 // quorum alone until it has joined. And a plan that was made during a split brain waits for the sides to merge.
 func (r *run) watchedDuring(act node.Act) []string {
 	seen := r.Entry.Plan.Seen
-	names := node.MemberNames(act.Want.Members)
+	names := node.MemberNames(act.Postcondition.Members)
 	quorate := lists.Filter(names, func(name string) bool { return seen[name].Quorate && seen[name].Conf == seen[names[0]].Conf })
 	if slices.ContainsFunc(quorate, func(name string) bool { return !slices.Equal(seen[name].Members, seen[quorate[0]].Members) }) {
 		return nil

@@ -175,14 +175,14 @@ func (r *run) runHook(ctx context.Context, step node.Step) error {
 }
 
 // awaitSteady waits until the members have seen the state of w for w.Steady without a break.
-func (r *run) awaitSteady(ctx context.Context, w node.Want) error {
-	deadline := time.Now().Add(w.Steady + w.Deadline + r.MoreTime())
+func (r *run) awaitSteady(ctx context.Context, post node.Postcondition) error {
+	deadline := time.Now().Add(post.Steady + post.Deadline + r.MoreTime())
 	for {
-		broken := r.watchMembers(ctx, w)
+		broken := r.watchMembers(ctx, post)
 		if broken == nil || ctx.Err() != nil || time.Now().After(deadline) {
 			return cmp.Or(ctx.Err(), broken)
 		}
-		if err := r.await(ctx, w); err != nil {
+		if err := r.await(ctx, post); err != nil {
 			return err
 		}
 	}
@@ -190,25 +190,25 @@ func (r *run) awaitSteady(ctx context.Context, w node.Want) error {
 
 // watchMembers returns the first violation of w within w.Steady. A new ring id reveals one that began
 // and ended between two polls.
-func (r *run) watchMembers(ctx context.Context, w node.Want) error {
+func (r *run) watchMembers(ctx context.Context, post node.Postcondition) error {
 	ring := ""
-	pause := func(waited time.Duration) time.Duration { return min(w.Steady-waited+time.Millisecond, time.Second) }
-	for range poll.Attempts(ctx, w.Steady, pause) {
-		seen := r.AskNodes(ctx, node.MemberNames(w.Members))
-		for _, m := range w.Members {
+	pause := func(waited time.Duration) time.Duration { return min(post.Steady-waited+time.Millisecond, time.Second) }
+	for range poll.Attempts(ctx, post.Steady, pause) {
+		seen := r.AskNodes(ctx, node.MemberNames(post.Members))
+		for _, m := range post.Members {
 			rt := seen[m.Name].Runtime
 			if rt == nil {
 				return node.WrapError(m.Name, seen[m.Name].Err)
 			}
 
 			ring = cmp.Or(ring, rt.Quorum.RingID)
-			missing := cmp.Or(w.WhatIsMissing(rt), w.MissingConnection(m, rt))
+			missing := cmp.Or(post.WhatIsMissing(rt), post.MissingConnection(m, rt))
 			if missing == "" && ring != rt.Quorum.RingID {
 				missing = "the membership changed"
 			}
 			if missing != "" {
 				return (&problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed,
-					Err: fmt.Errorf("the cluster did not remain stable for %s: %s", w.Steady, missing)}).With(session.HowToReadCorosyncLog())
+					Err: fmt.Errorf("the cluster did not remain stable for %s: %s", post.Steady, missing)}).With(session.HowToReadCorosyncLog())
 			}
 		}
 	}
@@ -222,7 +222,7 @@ func (r *run) checkOthersUp(others []node.Member, seen session.Snapshot) error {
 		if !slices.Contains(r.Names(), m.Name) { // it takes no part, so it was not asked
 			continue
 		}
-		missing := node.Want{Members: others}.WhatIsMissing(seen[m.Name].Runtime)
+		missing := node.Postcondition{Members: others}.WhatIsMissing(seen[m.Name].Runtime)
 		if !seen.IsRunning(m.Name) && !seen.IsStopped(m.Name) {
 			missing = "this node is unreachable"
 		}

@@ -245,11 +245,11 @@ func (o *opEndOptions) run(c *cobra.Command, list []string) error {
 	if o.ui.json() {
 		return o.ui.printJSON(operationEndDocument{Changed: true, ID: open.ID})
 	}
-	switch stood := open.Stood(); {
+	switch commitPoint := open.CommitPoint(); {
 	case verb == "resume":
 		return o.ui.printf("completed operation %s\n", open.ID)
-	case stood != "":
-		return o.ui.printf("rolled back operation %s, except that %s\n", open.ID, stood)
+	case commitPoint != "":
+		return o.ui.printf("rolled back operation %s, except that %s\n", open.ID, commitPoint)
 	}
 	return o.ui.printf("rolled back operation %s\n", open.ID)
 }

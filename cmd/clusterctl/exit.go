@@ -146,15 +146,15 @@ func (runner *taskRunner) problemsOfError(err error) problem.Problems {
 func (runner *taskRunner) outcomeOfError(err error) (outcome string, remedy howto.Remedy) {
 	if open, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
 		outcome, remedy = runner.describeUnfinished(open)
-		if open.Stood != "" {
-			outcome = open.Stood + "; " + outcome
+		if open.CommitPoint != "" {
+			outcome = open.CommitPoint + "; " + outcome
 		}
 		return outcome, remedy
 	}
 
 	if undone, ok := errors.AsType[*operation.UndoneError](err); ok {
-		if undone.Stood != "" {
-			return fmt.Sprintf("the operation failed, and only some changes were rolled back; %s", undone.Stood), howto.None
+		if undone.CommitPoint != "" {
+			return fmt.Sprintf("the operation failed, and only some changes were rolled back; %s", undone.CommitPoint), howto.None
 		}
 		return "the operation failed; all changes were rolled back", howto.None
 	}

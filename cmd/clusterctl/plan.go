@@ -97,17 +97,17 @@ func printCommitPoints(w io.Writer, indent string, steps []node.Step, isLastPhas
 	for i, s := range steps {
 		endsPhase := i+1 == len(steps)
 		endsPlan := endsPhase && isLastPhase // nothing can fail after it
-		isNew := s.Stands != "" && s.Stands != last
+		isNew := s.CommitPoint != "" && s.CommitPoint != last
 		if !isNew || endsPlan {
 			continue
 		}
 
 		if endsPhase {
-			fmt.Fprintf(w, "%sCommit point (not rolled back if a later step fails): %s.\n", indent, cli.Lines(s.Stands))
+			fmt.Fprintf(w, "%sCommit point (not rolled back if a later step fails): %s.\n", indent, cli.Lines(s.CommitPoint))
 		} else {
-			fmt.Fprintf(w, "%sCommit point during this step (not rolled back if anything fails later): %s.\n", indent, cli.Lines(s.Stands))
+			fmt.Fprintf(w, "%sCommit point during this step (not rolled back if anything fails later): %s.\n", indent, cli.Lines(s.CommitPoint))
 		}
-		last = s.Stands
+		last = s.CommitPoint
 	}
 	return last
 }
@@ -275,7 +275,7 @@ func newTurn(phases [][]node.Step, first, end int) turn {
 	for _, steps := range phases[first:end] {
 		t.words = append(t.words, wordsOf(withNodes(steps[0].PhaseName(), steps...))...)
 		for _, s := range steps {
-			t.words = append(t.words, wordsOf(s.Stands)...)
+			t.words = append(t.words, wordsOf(s.CommitPoint)...)
 			if t.node == "" && len(s.Do.Nodes) == 1 && slices.Contains(t.words, s.Do.Nodes[0]) {
 				t.node = s.Do.Nodes[0]
 			}

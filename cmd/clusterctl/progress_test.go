@@ -19,7 +19,7 @@ func printingParts(isVerbose bool) (sh *shared, out *strings.Builder) {
 
 // phasedSteps end with a step as older journals have it.
 var phasedSteps = []node.Step{
-	{What: "stop n1", Phase: "restart n1", Turn: "node 1 of 2", Do: node.ActOn([]string{"n1"}), Stands: "n1 is restarted"},
+	{What: "stop n1", Phase: "restart n1", Turn: "node 1 of 2", Do: node.ActOn([]string{"n1"}), CommitPoint: "n1 is restarted"},
 	{What: "start n1", Phase: "restart n1", Turn: "node 1 of 2", Do: node.ActOn([]string{"n1"})},
 	{What: "reload", Do: node.ActOn([]string{"n1", "n2"})},
 }

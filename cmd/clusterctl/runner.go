@@ -199,7 +199,7 @@ func (runner *taskRunner) withTimeoutProblem(problems problem.Problems, err erro
 	timeout.Code = problem.CodeTimeout
 
 	_, isUnfinished := errors.AsType[*operation.UnfinishedOpError](err)
-	canBeRepeated := !isUnfinished && operation.Stood(err) == ""
+	canBeRepeated := !isUnfinished && operation.CommitPointOf(err) == ""
 	if canBeRepeated && timeout.Remedy == "" {
 		timeout.Remedy = "Try again with a longer timeout."
 	}

@@ -43,7 +43,7 @@ func TestAnExpiredTimeoutIsReportedOnceWithItsCode(t *testing.T) {
 		"while planning": {ctx.Err(), onlyTimeout, tryAgain},
 		"rolled back":    {&operation.UndoneError{Cause: cause}, onlyTimeout, tryAgain},
 		"with details":   {fmt.Errorf("%w; the simulated failure was ended early", cause), onlyTimeout, tryAgain},
-		"committed":      {&operation.UndoneError{Cause: cause, Stood: "the nodes have been restarted"}, onlyTimeout, ""},
+		"committed":      {&operation.UndoneError{Cause: cause, CommitPoint: "the nodes have been restarted"}, onlyTimeout, ""},
 		"paused":         {&operation.UnfinishedOpError{Cause: cause, IsPaused: true}, onlyTimeout, ""},
 		"failed rollback": {
 			&operation.UnfinishedOpError{Cause: cause, Undo: errors.New("no space left on device")},

@@ -158,8 +158,8 @@ func (w *World) CarryOut(t *testing.T, p *node.Plan) error {
 	}
 	for _, s := range p.Steps { // nothing in memory takes as long as a membership
 		for _, act := range append([]node.Act{s.Do}, s.Undo...) {
-			if act.Want != nil {
-				act.Want.Deadline = 3 * time.Second
+			if act.Postcondition != nil {
+				act.Postcondition.Deadline = 3 * time.Second
 			}
 		}
 	}

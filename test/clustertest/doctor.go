@@ -103,7 +103,7 @@ func (w *World) ExaminedView(t *testing.T) *view.View {
 	for _, m := range w.Machines() {
 		seeds = append(seeds, node.PlanNode{Name: m.Name()})
 	}
-	c := &connect.Connector{Closely: true, Connect: w.Admin.Connect}
+	c := &connect.Connector{Examine: true, Connect: w.Admin.Connect}
 	v, nodes, err := c.ReadCluster(t.Context(), seeds)
 	if err != nil {
 		t.Fatal(err)
@@ -114,12 +114,12 @@ func (w *World) ExaminedView(t *testing.T) *view.View {
 		if f == nil {
 			continue
 		}
-		f.Signs = &node.Signs{Result: "success", KeyMode: "400", KeyOwner: "root", KeySize: 256}
+		f.Symptoms = &node.Symptoms{Result: "success", KeyMode: "400", KeyOwner: "root", KeySize: 256}
 		if !f.Key.Exists {
-			f.Signs.KeyMode, f.Signs.KeySize = "", 0
+			f.Symptoms.KeyMode, f.Symptoms.KeySize = "", 0
 		}
 		for n, a := range f.Addrs[1:3] {
-			f.Signs.Interfaces = append(f.Signs.Interfaces, node.Interface{
+			f.Symptoms.Interfaces = append(f.Symptoms.Interfaces, node.Interface{
 				Name: fmt.Sprintf("eth%d", n), Up: true, Carrier: true, MTU: 1500, Addrs: []netip.Prefix{a},
 			})
 		}

@@ -27,8 +27,8 @@ import (
 
 // recordedScripts are those whose answers have no secrets. A script is known by its name, so a recording survives edits to it.
 var recordedScripts = []string{
-	"examine", "facts", "paths", "device-look", "pve-member", "knock", "knet-plugins",
-	"guests-look", "joining-look", "pmxcfs-needs", "startable", "boot-network", "upgrade-look", "ceph-look", "relied", "runtime",
+	"examine", "facts", "paths", "device-look", "pve-member", "test-packets", "knet-plugins",
+	"guests-look", "joining-look", "pmxcfs-needs", "startable", "boot-network", "upgrade-look", "ceph-look", "preconditions", "runtime",
 }
 
 // These calls share their scripts with others that must not be recorded.

@@ -291,8 +291,8 @@ func (a *applier) applyWithFault() {
 		return
 	}
 	a.count("failed apply")
-	if len(result.Plans) > 1 && result.Plans[0].Done && !strings.Contains(operation.Stood(err), result.Plans[0].What) {
-		a.t.Errorf("the error does not name the plan that stays: %q", operation.Stood(err))
+	if len(result.Plans) > 1 && result.Plans[0].Done && !strings.Contains(operation.CommitPointOf(err), result.Plans[0].What) {
+		a.t.Errorf("the error does not name the plan that stays: %q", operation.CommitPointOf(err))
 	}
 }
 

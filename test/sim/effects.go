@@ -99,8 +99,8 @@ func (p *player) wasOutOfReach(a *Admin, r *request, m *Machine) bool {
 	return !tookPart && hasReason
 }
 
-// judgeSuccessStands checks that no node has begun to roll back an operation whose success was reported.
-func (p *player) judgeSuccessStands(planner, id string) {
+// judgeSuccessIsFinal checks that no node has begun to roll back an operation whose success was reported.
+func (p *player) judgeSuccessIsFinal(planner, id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 

@@ -67,10 +67,10 @@ func (n *namesake) Runtime(context.Context) (*node.Runtime, error) {
 	return &node.Runtime{Quorum: s, Cmap: quorum.Cmap{"totem.config_version": {Type: "u64", Text: "40"}}}, nil
 }
 
-func (n *namesake) Examine(ctx context.Context) (*node.Facts, error)   { return n.Facts(ctx, nil) }
-func (n *namesake) Relied(ctx context.Context) (*node.Facts, error)    { return n.Facts(ctx, nil) }
-func (n *namesake) LinkStats(context.Context) ([]node.LinkStat, error) { return nil, nil }
-func (n *namesake) Past(context.Context) ([]node.Past, error)          { return nil, nil }
+func (n *namesake) Examine(ctx context.Context) (*node.Facts, error)       { return n.Facts(ctx, nil) }
+func (n *namesake) Preconditions(ctx context.Context) (*node.Facts, error) { return n.Facts(ctx, nil) }
+func (n *namesake) LinkStats(context.Context) ([]node.LinkStat, error)     { return nil, nil }
+func (n *namesake) Past(context.Context) ([]node.Past, error)              { return nil, nil }
 func (n *namesake) Journal(context.Context, string) (*node.Entry, error) {
 	return nil, nil
 }

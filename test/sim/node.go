@@ -37,7 +37,7 @@ type Admin struct {
 	saw    map[string]truth // each machine as it was when the admin last read its facts, unless a step has run since
 
 	report   operation.Reporter // receives the progress of operations; may be nil
-	examines bool               // the facts have the signs that doctor reads
+	examines bool               // the facts have the symptoms that doctor reads
 }
 
 // Admin returns an admin. The number tells admins apart.
@@ -394,7 +394,7 @@ func (c *conn) Facts(ctx context.Context, _ []string) (*node.Facts, error) {
 		f := sh.m.Facts()
 		f.Node = c.Name()
 		if c.a.examines {
-			f.Signs = sh.m.Signs()
+			f.Symptoms = sh.m.Symptoms()
 		}
 		return f, nil
 	})
@@ -504,10 +504,10 @@ func (c *conn) Retire(ctx context.Context, op string) error {
 	return err
 }
 
-// Examine returns the same as Facts, because the simulated machines show no other signs of
+// Examine returns the same as Facts, because the simulated machines show no other symptoms of
 // trouble.
-func (c *conn) Examine(ctx context.Context) (*node.Facts, error) { return c.Facts(ctx, nil) }
-func (c *conn) Relied(ctx context.Context) (*node.Facts, error)  { return c.Facts(ctx, nil) }
+func (c *conn) Examine(ctx context.Context) (*node.Facts, error)       { return c.Facts(ctx, nil) }
+func (c *conn) Preconditions(ctx context.Context) (*node.Facts, error) { return c.Facts(ctx, nil) }
 
 // LinkStats measures nothing: the simulated links have no latency or MTU.
 func (c *conn) LinkStats(context.Context) ([]node.LinkStat, error) { return nil, nil }

@@ -296,7 +296,7 @@ func (p *player) playSchedule(ctx context.Context) {
 	p.noteReported(err)
 	p.judgeServiceBack(err)
 	p.done = err == nil
-	p.undone = isError[*operation.UndoneError](err) && operation.Stood(err) == ""
+	p.undone = isError[*operation.UndoneError](err) && operation.CommitPointOf(err) == ""
 	close(rivals)
 	p.mu.Lock()
 	p.rival = nil
@@ -376,7 +376,7 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 			return nil
 		}
 		if runErr = p.spoilReport(run(ctx, plan, nodes)); isError[*operation.UndoneError](runErr) {
-			p.judgeUndone(a, a.name, operation.Stood(runErr))
+			p.judgeUndone(a, a.name, operation.CommitPointOf(runErr))
 		}
 		return runErr
 	}
@@ -452,8 +452,8 @@ func (p *player) preparePlan(a *Admin, plan *node.Plan, main bool) {
 func shortenDeadlines(p *node.Plan) {
 	for _, s := range p.Steps {
 		for _, act := range append([]node.Act{s.Do}, s.Undo...) {
-			if act.Want != nil {
-				act.Want.Deadline = 8 * time.Second
+			if act.Postcondition != nil {
+				act.Postcondition.Deadline = 8 * time.Second
 			}
 		}
 	}
@@ -486,7 +486,7 @@ func (p *player) spoilPlan(plan *node.Plan) {
 			p.spoilForPacemaker(act)
 			act.Ops = lists.Filter(act.Ops, func(o node.Op) bool { return !p.Broken[leftOutBy[o.Kind]] })
 			if p.Broken[NoVerify] {
-				act.Want = nil
+				act.Postcondition = nil
 			}
 			if p.Broken[NoGuard] {
 				act.Conf = ""
@@ -552,9 +552,9 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 		err = p.resume(a, o, began, func() error { return x.Resume(ctx, o, nodes) })
 	}
 	if verb == "undo" && err == nil || isError[*operation.UndoneError](err) {
-		p.judgeUndone(a, planner, cmp.Or(operation.Stood(err), o.Stood()))
+		p.judgeUndone(a, planner, cmp.Or(operation.CommitPointOf(err), o.CommitPoint()))
 	}
-	p.judgeSuccessStands(planner, o.ID)
+	p.judgeSuccessIsFinal(planner, o.ID)
 	p.noteReported(err)
 	p.judgeServiceBack(err)
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, o.State, o.Step, from, err)

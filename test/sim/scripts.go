@@ -31,14 +31,14 @@ func (s scriptShell) RunScript(ctx context.Context, command ssh.Command) ([]byte
 	return s.run(ctx, s.to, command)
 }
 
-// SendKnocks answers as knock.sh does. A packet that does not arrive fails at the lookup of the hardware address.
-func (s scriptShell) SendKnocks(ctx context.Context, knocks []node.Knock) (map[string]string, error) {
-	out, err := s.to.callMachine(ctx, "knock", 0, func(sh *shell) (any, error) {
+// SendTestPackets answers as test_packets.sh does. A packet that does not arrive fails at the lookup of the hardware address.
+func (s scriptShell) SendTestPackets(ctx context.Context, packets []node.TestPacket) (map[string]string, error) {
+	out, err := s.to.callMachine(ctx, "test-packets", 0, func(sh *shell) (any, error) {
 		answers := map[string]string{}
-		for _, k := range knocks {
-			answers[k.AnswerKey()] = "no neighbour"
-			if to := sh.w.Machine(k.To); sh.w.areLinked(sh.m, to) && !isCut(k.Address, false, sh.m, to) {
-				answers[k.AnswerKey()] = "there"
+		for _, packet := range packets {
+			answers[packet.AnswerKey()] = "no neighbour"
+			if to := sh.w.Machine(packet.To); sh.w.areLinked(sh.m, to) && !isCut(packet.Address, false, sh.m, to) {
+				answers[packet.AnswerKey()] = "there"
 			}
 		}
 		return answers, sh.takeQuickStep()

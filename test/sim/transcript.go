@@ -51,7 +51,7 @@ func (t *transcript) Start(what string) func(error) {
 // StartStep is for operation.StepReporter.
 func (t *transcript) StartStep(step node.Step, isLastOfPhase bool) func(error) {
 	if isLastOfPhase {
-		t.add("phase: %s %s %s", step.Turn, step.Phase, step.Stands)
+		t.add("phase: %s %s %s", step.Turn, step.Phase, step.CommitPoint)
 	}
 	return t.Start(step.What)
 }
@@ -63,7 +63,7 @@ func (t *transcript) Wait(what string) { t.add("wait: %s", what) }
 func (t *transcript) Warn(text string) { t.add("warning: %s", text) }
 
 func (t *transcript) addResult(err error) {
-	t.add("result: %T %s", err, operation.Stood(err))
+	t.add("result: %T %s", err, operation.CommitPointOf(err))
 	if left, ok := errors.AsType[*operation.UnfinishedOpError](err); ok {
 		t.add("result: paused %t, not restored %t", left.IsPaused, left.NotRestored)
 		t.add("host: %s", left.Node)

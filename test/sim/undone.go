@@ -101,16 +101,16 @@ func (p *player) notePlanned(a *Admin, plan *node.Plan) {
 	}
 }
 
-// judgeUndone checks a report that an operation of planner was undone, except for stood. All that
+// judgeUndone checks a report that an operation of planner was undone, except for commitPoint. All that
 // held before must hold now. A fault may strike after the last look, so it is also enough that it
 // held when a read the machine after the last step of the rollback.
-func (p *player) judgeUndone(a *Admin, planner, stood string) {
+func (p *player) judgeUndone(a *Admin, planner, commitPoint string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	// A commit point names the nodes that left, except for that of a power-off.
 	off := p.powerOffs[planner]
 	stays := func(name string) bool {
-		return !strings.Contains(stood, name) && (stood != off.Stands || !slices.Contains(off.Do.Nodes, name))
+		return !strings.Contains(commitPoint, name) && (commitPoint != off.CommitPoint || !slices.Contains(off.Do.Nodes, name))
 	}
 
 	// a member may have been dead before, and the others had not noticed
@@ -118,7 +118,7 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 		if p.Machine(name).hasOperationAfter(planner) { // which may have stopped it
 			return false
 		}
-		return stays(name) && (stood == "" || slices.Contains(p.plannedFrom[planner][name].service, "corosync runs"))
+		return stays(name) && (commitPoint == "" || slices.Contains(p.plannedFrom[planner][name].service, "corosync runs"))
 	}
 	for _, m := range p.all {
 		was, tookPart := p.plannedFrom[planner][m.name]
@@ -126,7 +126,7 @@ func (p *player) judgeUndone(a *Admin, planner, stood string) {
 			continue
 		}
 		holds := slices.Concat(m.readTruth().sentences(false, stays), a.saw[m.name].sentences(false, stays))
-		for _, sentence := range was.sentences(stood != "", counts) {
+		for _, sentence := range was.sentences(commitPoint != "", counts) {
 			mayBeOfRival := len(p.after) > 1 && strings.HasPrefix(sentence, network.InterfacesPath) // judgeNetworks checks that file
 			if !slices.Contains(holds, sentence) && !mayBeOfRival {
 				p.Trouble(fmt.Sprintf("it says undone, but on %s this no longer holds: %s", m.name, sentence))

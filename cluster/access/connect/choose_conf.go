@@ -16,7 +16,7 @@ func (r *nodeReader) chooseConf() *corosyncconf.File {
 	view.MarkEquivalentFiles(facts)
 	conf := node.ChooseReference(facts)
 	runs := slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Runtime != nil })
-	if r.Closely && (conf == nil || !runs) {
+	if r.Examine && (conf == nil || !runs) {
 		return chooseConfWhenStopped(facts)
 	}
 	return conf
@@ -97,10 +97,10 @@ func newestRefused(facts []*node.Facts) *corosyncconf.File {
 // any. A machine that has neither the file nor its key has left the cluster.
 func newestKept(facts []*node.Facts) *corosyncconf.File {
 	for _, f := range facts {
-		if f.Signs == nil {
+		if f.Symptoms == nil {
 			continue
 		}
-		for _, text := range f.Signs.Kept {
+		for _, text := range f.Symptoms.Kept {
 			if c := node.ParseConf(node.Section{Out: text}); c.Err == nil && !c.IsDefault() && !hasLeft(f, c.File) {
 				return c.File
 			}

@@ -32,9 +32,9 @@ type Connector struct {
 	// Connect, if it is set, connects to nodes instead of SSH.
 	Connect func(ctx context.Context, n node.PlanNode) (node.Node, error)
 
-	// Closely makes ReadCluster examine the nodes, as doctor does. ReadCluster then finds the
+	// Examine makes ReadCluster read the symptoms of the nodes, as doctor does. ReadCluster then finds the
 	// cluster even if corosync would accept no node's corosync.conf.
-	Closely bool
+	Examine bool
 
 	// Brief makes ReadCluster close each connection once the node has been read. ReadCluster then
 	// returns no nodes.
@@ -62,7 +62,7 @@ type Connector struct {
 func (c *Connector) Fresh() *Connector {
 	return &Connector{
 		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect,
-		Closely: c.Closely, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
+		Examine: c.Examine, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
 		SavedAddresses: c.SavedAddresses, follow: c.follow,
 	}
 }

@@ -178,9 +178,9 @@ func (r *nodeReader) loginLike(seeds []node.PlanNode, member node.PlanNode) node
 	return member
 }
 
-// readFacts reads the facts of a node, and with Closely also its symptoms.
+// readFacts reads the facts of a node, and with Examine also its symptoms.
 func (r *nodeReader) readFacts(ctx context.Context, n node.Node) (*node.Facts, error) {
-	if r.Closely {
+	if r.Examine {
 		return n.Examine(ctx)
 	}
 	return n.Facts(ctx, nil)

@@ -105,7 +105,7 @@ func (r *nodeReader) withPVEAddress(member node.PlanNode) node.PlanNode {
 func (c *Connector) ReadClusterEvenIfBroken(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
 	v, nodes, err := c.ReadCluster(ctx, seeds)
 	if slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeConfigInvalid }) {
-		c.Closely = true
+		c.Examine = true
 		return c.ReadCluster(ctx, seeds)
 	}
 	return v, nodes, err

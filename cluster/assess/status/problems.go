@@ -317,7 +317,7 @@ func NamesWithOddKey(v *view.View) []string {
 
 // hasUsableKey is false for a key that is missing, or is known to be too short.
 func hasUsableKey(f *node.Facts) bool {
-	isTooShort := f.Signs != nil && f.Signs.KeyMode != "" && f.Signs.KeySize < node.MinKeySize
+	isTooShort := f.Symptoms != nil && f.Symptoms.KeyMode != "" && f.Symptoms.KeySize < node.MinKeySize
 	return f.Key.Exists && !isTooShort
 }
 

@@ -16,10 +16,10 @@ import (
 func askBeforePowerOff(p *node.Plan, s risk.Stop, machines Machines) {
 	hasDaemons := func(name string) bool { return machines[name].Ceph.HasDaemons() }
 	for i, step := range p.Steps {
-		isUncheckedPowerOff := step.Do.HasOp(op.KindPowerOff) && step.Asks == nil
+		isUncheckedPowerOff := step.Do.HasOp(op.KindPowerOff) && step.StopToRecheck == nil
 		if isUncheckedPowerOff && slices.ContainsFunc(step.Do.Nodes, hasDaemons) {
 			s.Nodes = step.Do.Nodes
-			p.Steps[i].Asks = &s
+			p.Steps[i].StopToRecheck = &s
 		}
 	}
 }
@@ -27,7 +27,7 @@ func askBeforePowerOff(p *node.Plan, s risk.Stop, machines Machines) {
 // checkReachedBeforePowerOff refuses to power off a machine that is not connected. It would seem to have no Ceph daemons, and
 // the executor could reach it again a moment later.
 func checkReachedBeforePowerOff(s node.Step, nodes map[string]node.Node) error {
-	if s.Asks == nil || !stopsMachines(*s.Asks) || !s.Do.HasOp(op.KindPowerOff) {
+	if s.StopToRecheck == nil || !stopsMachines(*s.StopToRecheck) || !s.Do.HasOp(op.KindPowerOff) {
 		return nil
 	}
 

@@ -20,7 +20,7 @@ import (
 )
 
 // Recheck is called by the executor during a rolling run. It reads the cluster again over the connections of the run.
-// Depending on the step, its error says why the step must not begin (Step.Asks), what no longer runs (Step.Compares),
+// Depending on the step, its error says why the step must not begin (Step.StopToRecheck), what no longer runs (Step.Compares),
 // or which guests must not migrate back.
 func Recheck(ctx context.Context, p *node.Plan, s node.Step, nodes map[string]node.Node) error {
 	silent := Rechecker{Warn: func(problem.Problem) {}}
@@ -45,14 +45,14 @@ func (r *Rechecker) Recheck(ctx context.Context, p *node.Plan, s node.Step, node
 		return err
 	}
 
-	powersOffParkedNodes := s.Asks != nil && s.Asks.Purpose == risk.Park && s.Do.HasOp(op.KindPowerOff)
+	powersOffParkedNodes := s.StopToRecheck != nil && s.StopToRecheck.Purpose == risk.Park && s.Do.HasOp(op.KindPowerOff)
 	switch {
 	case powersOffParkedNodes: // they have already left the cluster
-		return askOnlyCeph(ctx, v, *s.Asks, nodes)
-	case s.Asks != nil && p.Pauses:
-		return withUndoFirst(r.recheckStop(ctx, v, p, *s.Asks, nodes))
-	case s.Asks != nil:
-		return r.recheckStop(ctx, v, p, *s.Asks, nodes)
+		return askOnlyCeph(ctx, v, *s.StopToRecheck, nodes)
+	case s.StopToRecheck != nil && p.Pauses:
+		return withUndoFirst(r.recheckStop(ctx, v, p, *s.StopToRecheck, nodes))
+	case s.StopToRecheck != nil:
+		return r.recheckStop(ctx, v, p, *s.StopToRecheck, nodes)
 	case s.Compares != nil:
 		return r.checkRunsAsBefore(v, p, s)
 	default:

@@ -151,7 +151,7 @@ func TestARestartStopsHAAgainAfterTheVerdictAndBeforeTheVotesAreCounted(t *testi
 	if err != nil {
 		t.Fatal(err)
 	}
-	i := slices.IndexFunc(p.Steps, func(step node.Step) bool { return step.Asks != nil })
+	i := slices.IndexFunc(p.Steps, func(step node.Step) bool { return step.StopToRecheck != nil })
 	if first := p.Steps[i]; !first.Do.HasOp(op.KindStopHAService) || len(first.Do.Leave) > 0 {
 		t.Errorf("the verdict is asked before %q", first.What)
 	}

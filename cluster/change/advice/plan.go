@@ -271,7 +271,7 @@ func (r request) awaitsStoppedNode(p *node.Plan) bool {
 			stopped = lists.Without(stopped, act.Nodes)
 		}
 		isStopped := func(m node.Member) bool { return slices.Contains(stopped, m.Name) }
-		if act.Want != nil && slices.ContainsFunc(act.Want.Members, isStopped) {
+		if act.Postcondition != nil && slices.ContainsFunc(act.Postcondition.Members, isStopped) {
 			return true
 		}
 	}

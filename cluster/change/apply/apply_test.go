@@ -133,8 +133,8 @@ func TestASecondApplyContinuesAfterTheFailedPlan(t *testing.T) {
 		return nil
 	}
 	_, err := applyText(t, w, file, cluster.ApplySpec{})
-	if stood := operation.Stood(err); !strings.Contains(stood, "plan 2 of 2 (change totem.join)") || !strings.Contains(stood, "so far: add n4") {
-		t.Fatalf("%v, after %q", err, stood)
+	if commitPoint := operation.CommitPointOf(err); !strings.Contains(commitPoint, "plan 2 of 2 (change totem.join)") || !strings.Contains(commitPoint, "so far: add n4") {
+		t.Fatalf("%v, after %q", err, commitPoint)
 	}
 	w.SettledOn(t, "n1", "n2", "n3", "n4")
 	w.Machine("n2").Fail = nil

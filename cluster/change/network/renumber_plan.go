@@ -51,7 +51,7 @@ func PlanRenumbering(s Renumbering, v *view.View, facts RenumberFacts, confirm t
 		return nil, err
 	}
 	p, linkSteps := r.plan, r.plan.Steps
-	p.RelyOn(v.ReachedFacts()...)
+	p.RecordPreconditions(v.ReachedFacts()...)
 	forgetFloatingAddresses(p, v, r.Networks)
 	r.checkLockManager(len(linkSteps) > 0 && !p.StopsAll())
 	moving := slices.Concat(r.planAdding(), linkSteps, r.planNames(), r.planMigration(withBoth))

@@ -168,8 +168,8 @@ func TestAClusterMovesToAnotherNetwork(t *testing.T) {
 	if got := view.PlannedConf(p).Config().Nodes[1].Addrs[0]; got != "10.7.0.2" || p.Nodes[1].MovesTo.String() != got {
 		t.Errorf("n2 has %s on link 0, and SSH follows it to %s", got, p.Nodes[1].MovesTo)
 	}
-	if _, stood := p.FirstToUndo(len(p.Steps) - 1); stood != "" || len(p.Stops) > 0 {
-		t.Errorf("a rollback would keep %q, and these stop: %v", stood, p.Stops)
+	if _, commitPoint := p.FirstToUndo(len(p.Steps) - 1); commitPoint != "" || len(p.Stops) > 0 {
+		t.Errorf("a rollback would keep %q, and these stop: %v", commitPoint, p.Stops)
 	}
 }
 

@@ -196,14 +196,14 @@ func trialSteps(v *view.View, number int, trials []op.Trial, confirm time.Durati
 		try, keep, back = append(try, t.Try()), append(keep, t.Keep()), append(back, t.Revert())
 	}
 	members := v.RunningMembers(nil)
-	want := &node.Want{
+	post := &node.Postcondition{
 		Members: members, Quorate: true, Links: v.ConnectedLinks(members), Device: v.HasDeviceVotes(), Deadline: confirm - leastConfirm/2,
 	}
 	return node.Step{
 			ID: fmt.Sprintf("try-%d", number), Class: node.ClassSwitch,
 			What: fmt.Sprintf("apply the new network configuration on %s (rolls back unless confirmed within %s)",
 				problem.NamesOrCount(nodes), confirm),
-			Do: node.Act{Nodes: nodes, Ops: append(checks, try...), Want: want}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
+			Do: node.Act{Nodes: nodes, Ops: append(checks, try...), Postcondition: post}, Undo: []node.Act{{Nodes: nodes, Ops: back}},
 		}, node.Step{
 			ID: fmt.Sprintf("keep-%d", number), Class: node.ClassSwitch,
 			What: fmt.Sprintf("reconnect to %s and confirm the new network configuration", problem.NamesOrCount(nodes)),

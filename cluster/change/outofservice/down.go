@@ -59,8 +59,8 @@ func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
 		return nil, nil
 	}
 	first := b.guarded(b.step("drain", node.ClassPrepare, mode, append(b.reviveOps(), op.Drain())...))
-	if first.Asks == nil && b.usesHA(n) { // a replicated guest may have arrived while the plan waited
-		first.Asks = &b.Stop
+	if first.StopToRecheck == nil && b.usesHA(n) { // a replicated guest may have arrived while the plan waited
+		first.StopToRecheck = &b.Stop
 	}
 	first.Undo = b.ownUndo(b.reviveAct(), b.memberAct(op.Undrain(op.ByThisOperation)))
 	last := b.step("drained", node.ClassPrepare, waiting, wait...)
@@ -109,7 +109,7 @@ func (b builder) stopHAAgain() []node.Step {
 	}
 	step := b.step("ha-off", node.ClassPrepare, "make sure that HA is still stopped on %s", pve.ReleaseWatchdogOps(b.v)...)
 	if b.IsTurn && b.Purpose != risk.Disconnect { // the verdict may wait, and HA should be off before the votes are counted
-		step.Asks = b.question()
+		step.StopToRecheck = b.stopToRecheck()
 	}
 	return []node.Step{step}
 }
@@ -163,7 +163,7 @@ func (b builder) stopPacemakerOn(nodes []string, id string, stopOp node.Op) []no
 		return nil
 	}
 	stop := node.Step{
-		ID: id, What: "stop Pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, Asks: b.question(),
+		ID: id, What: "stop Pacemaker on " + problem.AndList(nodes), Class: node.ClassStop, StopToRecheck: b.stopToRecheck(),
 		Do:   node.ActOn(nodes, stopOp),
 		Undo: b.ownUndo(pacemaker.ReviveActs(b.v, lists.Without(nodes, b.outdated()), b.ID != "")...),
 	}
@@ -207,7 +207,7 @@ func (b builder) stopCorosync() []node.Step {
 		return nil
 	}
 	stop := b.step("stop", node.ClassStop, "stop corosync on %s", b.stopCorosyncOps()...)
-	stop.Do.Want, stop.Asks = b.Gone, b.question()
+	stop.Do.Postcondition, stop.StopToRecheck = b.Gone, b.stopToRecheck()
 	switch {
 	case b.Purpose == risk.Rejoin:
 		stop.What += " (cut off from the cluster)"
@@ -242,7 +242,7 @@ func (b builder) stopCorosyncOps() []node.Op {
 // reviveCorosyncActs undo stopCorosync. They start the quorum device too, and leave Pacemaker to the undo of its own step.
 func (b builder) reviveCorosyncActs() []node.Act {
 	// In a turn, a corosync that does not start is only a warning: nothing else has to be undone.
-	revive := node.Act{Nodes: lists.Without(b.Nodes, b.outdated()), Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Want: b.Undone, Soft: b.IsTurn}
+	revive := node.Act{Nodes: lists.Without(b.Nodes, b.outdated()), Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Postcondition: b.Undone, Soft: b.IsTurn}
 	if !b.GivesUpVotes() {
 		return append([]node.Act{revive}, b.AfterUndo...)
 	}
@@ -265,9 +265,9 @@ func (b builder) outdated() []string {
 	return b.nodesWhere(func(n *view.Node) bool { return !b.v.HasClusterFile(n.Facts) && !slices.Contains(parts[0].Seen, n) })
 }
 
-// question returns what the executor asks the verdict before a step, or nil. Outside a rolling run it asks only about
+// stopToRecheck returns the stop that the executor rechecks before a step, or nil. Outside a rolling run it asks only about
 // promoted resources, because the plan may be resumed much later, and does not wait for long.
-func (b builder) question() *risk.Stop {
+func (b builder) stopToRecheck() *risk.Stop {
 	hasPromoted := func(n *view.Node) bool { return len(pacemaker.PromotedOn(b.v, n)) > 0 }
 	switch {
 	case b.IsTurn:
@@ -282,13 +282,13 @@ func (b builder) question() *risk.Stop {
 
 // guarded makes a step of a drained node fail if quorum needs the node by then, or if the verdict has changed.
 func (b builder) guarded(s node.Step) node.Step {
-	if s.Asks = b.question(); b.Purpose == risk.Drain {
+	if s.StopToRecheck = b.stopToRecheck(); b.Purpose == risk.Drain {
 		return s
 	}
 	if !b.GivesUpVotes() {
 		s.Do.Leave = b.ids()
 	}
-	s.Do.Want = &node.Want{Members: b.v.RunningMembers(b.Nodes), Quorate: true, Deadline: view.FormTime(len(b.v.Nodes))}
+	s.Do.Postcondition = &node.Postcondition{Members: b.v.RunningMembers(b.Nodes), Quorate: true, Deadline: view.FormTime(len(b.v.Nodes))}
 	return s
 }
 

@@ -28,7 +28,7 @@ func (b builder) addSpareVote() []node.Step {
 	return []node.Step{{
 		ID: b.stepID("majority"), What: fmt.Sprintf("give %s a spare vote so that it keeps quorum without %s", holder, b.Nodes[0]),
 		Class: node.ClassPrepare,
-		Do:    node.Act{Nodes: []string{holder}, Ops: []node.Op{op.AddSpareVote(vote)}, Want: b.wantExpected(2*vote.Votes + 1)},
+		Do:    node.Act{Nodes: []string{holder}, Ops: []node.Op{op.AddSpareVote(vote)}, Postcondition: b.membersExpect(2*vote.Votes + 1)},
 		Undo:  b.ownUndo(b.dropSpareVoteActs()...),
 	}}
 }
@@ -38,25 +38,25 @@ func (b builder) dropSpareVote() []node.Step {
 		return nil
 	}
 	holder, vote := b.spareVote()
-	return []node.Step{dropVoteStep(b.stepID("parity"), holder, vote, b.wantExpected(2*vote.Votes))}
+	return []node.Step{dropVoteStep(b.stepID("parity"), holder, vote, b.membersExpect(2*vote.Votes))}
 }
 
 // EndSpareVote returns the step that removes a spare vote which an earlier operation had to leave. members are both nodes.
 func EndSpareVote(holder *view.Node, members []node.Member) node.Step {
 	vote := op.SpareVote{Holder: holder.Conf.ID, Votes: holder.Conf.Votes}
-	want := &node.Want{Members: members, Quorate: true, Expected: 2 * vote.Votes, Deadline: view.FormTime(len(members))}
-	return dropVoteStep("parity", holder.Name, vote, want)
+	post := &node.Postcondition{Members: members, Quorate: true, Expected: 2 * vote.Votes, Deadline: view.FormTime(len(members))}
+	return dropVoteStep("parity", holder.Name, vote, post)
 }
 
-func dropVoteStep(id, holder string, vote op.SpareVote, want *node.Want) node.Step {
+func dropVoteStep(id, holder string, vote op.SpareVote, post *node.Postcondition) node.Step {
 	return node.Step{
 		ID: id, What: "remove the spare vote from " + holder, Class: node.ClassPrepare,
-		Do: node.Act{Nodes: []string{holder}, Ops: []node.Op{op.DropSpareVote(vote)}, Want: want},
+		Do: node.Act{Nodes: []string{holder}, Ops: []node.Op{op.DropSpareVote(vote)}, Postcondition: post},
 	}
 }
 
-func (b builder) wantExpected(votes int) *node.Want {
-	return &node.Want{Members: b.v.RunningMembers(nil), Quorate: true, Expected: votes, Deadline: view.FormTime(len(b.v.Nodes))}
+func (b builder) membersExpect(votes int) *node.Postcondition {
+	return &node.Postcondition{Members: b.v.RunningMembers(nil), Quorate: true, Expected: votes, Deadline: view.FormTime(len(b.v.Nodes))}
 }
 
 // dropSpareVoteActs end the rollback of a turn. Both nodes carry the last one out, so that a node which is rolled back

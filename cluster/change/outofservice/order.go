@@ -20,11 +20,11 @@ type Request struct {
 	ID     string // ends the ids of the steps, if the plan has several requests
 	IsTurn bool   // the request is one turn of a rolling run, which asks the verdict again before it
 
-	Gone *node.Want // what the other members see once corosync has stopped; nil: nothing is awaited
-	Back *node.Want // what the members see once it has started
+	Gone *node.Postcondition // what the other members see once corosync has stopped; nil: nothing is awaited
+	Back *node.Postcondition // what the members see once it has started
 
 	// Undone is what the members see once a rollback has started corosync again, and AfterUndo is what follows that.
-	Undone    *node.Want
+	Undone    *node.Postcondition
 	AfterUndo []node.Act
 	// UndoRestarts is set if the nodes come back with another corosync.conf, so that a rollback has to restart them.
 	UndoRestarts bool

@@ -36,7 +36,7 @@ func (b builder) startCorosync() []node.Step {
 		most := *b.Back
 		most.Most = true
 		return view.InPhase(start.What, start, node.Step{
-			ID: "form", What: "wait for the cluster to form", Class: node.ClassStart, Do: node.Act{Nodes: nodes, Soft: true, Want: &most},
+			ID: "form", What: "wait for the cluster to form", Class: node.ClassStart, Do: node.Act{Nodes: nodes, Soft: true, Postcondition: &most},
 		})
 	case b.pauses():
 		start.What = fmt.Sprintf("start corosync on %s and wait for all links to come up", problem.AndList(nodes))
@@ -48,28 +48,28 @@ func (b builder) startCorosync() []node.Step {
 	case b.IsWholeCluster && !b.IsTurn:
 		start.Undo = StopAgainActs(b.v, nodes, op.StopUnit("corosync"))
 	}
-	start.Do.Want = b.Back
+	start.Do.Postcondition = b.Back
 	if b.awaitsLinksLast() {
 		members := *b.Back
 		members.Links = nil
-		start.Do.Want = &members
+		start.Do.Postcondition = &members
 	}
-	start.Do.Want = b.beforeDevice(start.Do.Want)
+	start.Do.Postcondition = b.beforeDevice(start.Do.Postcondition)
 	return []node.Step{start}
 }
 
 // beforeDevice returns what can be awaited of w before corosync-qdevice has started.
-func (b builder) beforeDevice(w *node.Want) *node.Want {
-	if w == nil || !b.awaitsDeviceForQuorum(w) {
-		return w
+func (b builder) beforeDevice(post *node.Postcondition) *node.Postcondition {
+	if post == nil || !b.awaitsDeviceForQuorum(post) {
+		return post
 	}
-	joined := *w
+	joined := *post
 	joined.Quorate = false
 	return &joined
 }
 
-func (b builder) awaitsDeviceForQuorum(w *node.Want) bool {
-	return w.Quorate && len(w.Members) > 0 && len(b.deviceNodes()) > 0 && !b.pauses() && view.NeedsDeviceVotes(b.v.Conf.Config(), w.Members)
+func (b builder) awaitsDeviceForQuorum(post *node.Postcondition) bool {
+	return post.Quorate && len(post.Members) > 0 && len(b.deviceNodes()) > 0 && !b.pauses() && view.NeedsDeviceVotes(b.v.Conf.Config(), post.Members)
 }
 
 // startInTurn starts each node once the one before it has joined the main partition, so that the nodes cannot form a quorum
@@ -80,10 +80,10 @@ func (b builder) startInTurn(nodes []string) []node.Step {
 	for i, m := range b.v.AsMembers(nodes) {
 		step := view.StartStep(b.stepID(fmt.Sprint("start-", i+1)), "corosync", []string{m.Name})
 		step.What += " and wait for it to join"
-		step.Stands = "corosync keeps running on the nodes that have joined"
+		step.CommitPoint = "corosync keeps running on the nodes that have joined"
 		if len(members) > 0 { // without any, the rollback could never confirm that the stop is safe
 			step.Undo[0].Leave = []node.ID{m.ID}
-			step.Undo[0].Want = &node.Want{Members: members, Quorate: b.v.IsQuorate(), Deadline: b.Back.Deadline}
+			step.Undo[0].Postcondition = &node.Postcondition{Members: members, Quorate: b.v.IsQuorate(), Deadline: b.Back.Deadline}
 		}
 
 		members = append(slices.Clone(members), m)
@@ -91,7 +91,7 @@ func (b builder) startInTurn(nodes []string) []node.Step {
 		joined.Members = members
 		sharesQuorum := b.v.IsQuorate() && !view.NeedsDeviceVotes(b.v.Conf.Config(), members) // the device may never vote on the node
 		joined.Quorate = sharesQuorum || b.Back.Quorate && i == len(nodes)-1
-		step.Do.Want = b.beforeDevice(&joined)
+		step.Do.Postcondition = b.beforeDevice(&joined)
 		steps = append(steps, step)
 	}
 	return steps
@@ -106,7 +106,7 @@ func (b builder) awaitsLinksLast() bool {
 // otherwise the undo of its stop brings it back.
 func (b builder) unitStep(name, unit string, nodes []string) node.Step {
 	step := view.StartStep(b.stepID(name), unit, nodes)
-	step.Do.Soft, step.Stands = b.CommitPoint != "", b.CommitPoint
+	step.Do.Soft, step.CommitPoint = b.CommitPoint != "", b.CommitPoint
 	if b.Purpose != risk.Start {
 		step.Undo = nil
 	}
@@ -140,9 +140,9 @@ func (b builder) startDevice() []node.Step {
 		name = "qdevice"
 	}
 	start := b.unitStep(name, companion.QdeviceUnit, nodes)
-	start.Do.Want = companion.WantDevice(b.v.AsMembers(nodes), b.Purpose == risk.Start || !b.v.HasDeviceVotes())
+	start.Do.Postcondition = companion.DeviceVotesOn(b.v.AsMembers(nodes), b.Purpose == risk.Start || !b.v.HasDeviceVotes())
 	if b.Back != nil && b.awaitsDeviceForQuorum(b.Back) {
-		start.Do.Want.Members, start.Do.Want.Quorate = b.Back.Members, true
+		start.Do.Postcondition.Members, start.Do.Postcondition.Quorate = b.Back.Members, true
 	}
 	if b.CommitPoint != "" { // the nodes that got the vote may need it
 		start.Undo = nil
@@ -161,7 +161,7 @@ func (b builder) startPacemaker() []node.Step {
 	}
 	start := b.unitStep(name, pacemaker.Unit, nodes)
 	if b.awaitsLinksLast() {
-		start.Do.Want = b.Back
+		start.Do.Postcondition = b.Back
 	}
 	switch b.Purpose {
 	case risk.Start:
@@ -195,7 +195,7 @@ func (b builder) checkAllStarted() []node.Step {
 		all.Quorate, all.Deadline = true, 10*time.Second
 		first = []node.Step{{
 			ID: "rest", What: "check that the started nodes have joined", Class: node.ClassStart,
-			Do: node.Act{Nodes: nodes, Ops: []node.Op{op.StartUnit("corosync")}, Want: &all},
+			Do: node.Act{Nodes: nodes, Ops: []node.Op{op.StartUnit("corosync")}, Postcondition: &all},
 		}}
 	}
 	return append(first, checkUnitRuns(pacemaker.Unit, pacemaker.NodesToStart(b.v, b.Nodes))...)
@@ -313,7 +313,7 @@ func (b builder) endAnyDrain() []node.Step {
 	}
 	steps = slices.Concat(steps, b.returnAllGuests(), wait)
 	for i := range steps {
-		steps[i].Stands = "the drain has ended"
+		steps[i].CommitPoint = "the drain has ended"
 	}
 	return steps
 }
@@ -342,7 +342,7 @@ func (b builder) rollback() []node.Act {
 		}, b.haltActs(), b.returnActs(), b.dropSpareVoteActs())
 	case b.UndoRestarts:
 		ops := append(pve.StopAgainOps(b.v, b.Nodes), op.RestartAfter(b.stepID("stop"), "corosync"))
-		restart := node.Act{Nodes: b.Nodes, Ops: ops, Want: b.Undone, Leave: b.ids()}
+		restart := node.Act{Nodes: b.Nodes, Ops: ops, Postcondition: b.Undone, Leave: b.ids()}
 		return slices.Concat(migrationActs(b.v, b.Nodes), b.withSpareVote(restart), pacemaker.ReviveActs(b.v, b.pacemakerNodes(), true))
 	}
 	return nil
@@ -351,11 +351,11 @@ func (b builder) rollback() []node.Act {
 // SteadySteps end the turn of a request with Maintain. They wait until the cluster has been healthy for a while, and nothing moves.
 func SteadySteps(v *view.View, r Request, healthyFor time.Duration) []node.Step {
 	b := builder{v: v, Request: r}
-	want := *r.Back
-	want.Steady = healthyFor
+	post := *r.Back
+	post.Steady = healthyFor
 	format := "check that the cluster stays healthy for " + healthyFor.String() + " with %s back online"
 	steady := b.step("steady", node.ClassStart, format, b.reviveOps()...)
-	steady.Do.Want = &want
+	steady.Do.Postcondition = &post
 	steps := []node.Step{steady}
 	if v.IsPVE() {
 		steps = append(steps, b.step("settled", node.ClassPrepare, "check that /etc/pve is writable on %s and that HA has settled",

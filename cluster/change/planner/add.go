@@ -94,7 +94,7 @@ func AddWith(
 func (a *adding) beginPlan(s AddSpec, notes problem.Problems, rollouts int) {
 	a.plan = a.v.NewPlan()
 	a.plan.Notes = slices.Clone(notes)
-	a.plan.RelyOn(a.facts...)
+	a.plan.RecordPreconditions(a.facts...)
 	a.plan.Nodes = append(a.plan.Nodes, newNodeTargets(s.Nodes, a.nodes)...)
 
 	a.join.Added = nil // both passes of planTwice share join
@@ -139,9 +139,9 @@ type adding struct {
 
 	// The next configuration is tested while the new nodes are still joining, so the wait for them
 	// is deferred to the end of that step.
-	deferredWant  *node.Want
-	deferredText  string // describes the wait
-	deferredPhase string // the phase to which it belongs
+	deferredPostcondition *node.Postcondition
+	deferredText          string // describes the wait
+	deferredPhase         string // the phase to which it belongs
 }
 
 // clearMachines stops what runs on the new nodes, and sets aside their files from another cluster.
@@ -314,15 +314,15 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 	}
 
 	// The next change can do the waiting, unless a companion needs the membership first.
-	joined := a.roll.wantAfter(a.roll.conf)
+	joined := a.roll.confIsLoaded(a.roll.conf)
 	a.deferQuorumToDevice(joined, companions)
 	joinedText := fmt.Sprintf("wait for %s to join", problem.AndList(names))
 	if votesFollow && len(companions) == 0 {
-		a.deferredWant = joined
+		a.deferredPostcondition = joined
 		a.deferredText = joinedText
 		a.deferredPhase = start.Phase
 	} else {
-		start.Do.Want = joined
+		start.Do.Postcondition = joined
 		start.What = fmt.Sprintf("start corosync and wait for %s to join", problem.AndList(names))
 	}
 
@@ -344,10 +344,10 @@ func (a *adding) startCompanions() error {
 }
 
 // deferQuorumToDevice moves the wait for quorum to the step that starts corosync-qdevice, if the new nodes need its votes.
-func (a *adding) deferQuorumToDevice(joined *node.Want, companions []node.Step) {
-	i := slices.IndexFunc(companions, func(s node.Step) bool { return s.Do.Want != nil && s.Do.Want.Device })
+func (a *adding) deferQuorumToDevice(joined *node.Postcondition, companions []node.Step) {
+	i := slices.IndexFunc(companions, func(s node.Step) bool { return s.Do.Postcondition != nil && s.Do.Postcondition.Device })
 	if i >= 0 && joined.Quorate && view.NeedsDeviceVotes(a.roll.conf.Config(), joined.Members) {
-		voted := companions[i].Do.Want
+		voted := companions[i].Do.Postcondition
 		voted.Members, voted.Quorate = joined.Members, true
 		joined.Quorate = false
 	}
@@ -414,10 +414,10 @@ func (a *adding) undoListing(c confChange, nodes []corosyncconf.Node) (undoSwap,
 // nodes have left: a rollback must not unlist a member.
 func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
 	names := view.LabelsOf(nodes)
-	gone := a.roll.wantAfter(a.roll.conf)
+	gone := a.roll.confIsLoaded(a.roll.conf)
 	gone.Version = 0
 	gone.Gone = idsOf(nodes)
-	return []node.Act{{Nodes: names, Ops: append(pve.StopFirstOps(a.join, names), outofservice.StopUnitsOps(a.v)...), Want: gone}}
+	return []node.Act{{Nodes: names, Ops: append(pve.StopFirstOps(a.join, names), outofservice.StopUnitsOps(a.v)...), Postcondition: gone}}
 }
 
 // guardedStop returns stop for nodes that have votes, as with last_man_standing. The rollback starts
@@ -437,9 +437,9 @@ func (a *adding) guardedStop(nodes []corosyncconf.Node, stop []node.Act) []node.
 // the new nodes are separate partitions. But the members may still expect the votes of the new
 // nodes, until an operation corrects that.
 func (a *adding) unlistWhileRunning(c confChange, nodes []corosyncconf.Node) []node.Act {
-	c.reloadBack.Want.Gone = idsOf(nodes)
+	c.reloadBack.Postcondition.Gone = idsOf(nodes)
 	if !a.v.HasDeviceVotes() && view.NeedsDeviceVotes(c.conf.Config(), a.roll.members) {
-		c.reloadBack.Want.Quorate = false // it returns with the next act
+		c.reloadBack.Postcondition.Quorate = false // it returns with the next act
 		a.plan.Notes.WarnWith(problem.CodeQuorum, "", howto.Step("To find out why it is not voting, run", howto.Tool("qdevice", "status")),
 			"a rollback would cause a brief loss of quorum, because the quorum device is not voting on all members")
 	}

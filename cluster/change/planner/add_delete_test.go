@@ -419,7 +419,7 @@ func TestVotesComeWhenNewNodesAreSeen(t *testing.T) {
 				t.Errorf("%s: votes are given before the new nodes are seen", s.ID)
 			}
 		}
-		seen = seen || s.Do.Want != nil && len(s.Do.Want.Members) == 5
+		seen = seen || s.Do.Postcondition != nil && len(s.Do.Postcondition.Members) == 5
 	}
 	if !seen {
 		t.Error("the new nodes are not waited for")

@@ -118,7 +118,7 @@ func TestACloneAtAnotherSiteIsNotTheNodeOfAnOperation(t *testing.T) {
 	own, clone := clustertest.Machine(1), clustertest.Machine(1)
 	clone.Addrs = clustertest.Machine(9).Addrs
 	e := node.Entry{ID: "1", Plan: &node.Plan{Nodes: []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}}}
-	e.Plan.RelyOn(own)
+	e.Plan.RecordPreconditions(own)
 	if !e.IsMachineOf("n1", own) || e.IsMachineOf("n1", clone) {
 		t.Errorf("the node: %v, its clone: %v", e.IsMachineOf("n1", own), e.IsMachineOf("n1", clone))
 	}

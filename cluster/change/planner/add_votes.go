@@ -85,10 +85,10 @@ func (a *adding) withVotes(nodes []corosyncconf.Node) (*corosyncconf.File, error
 
 // withDeferredWait makes the first change after a start wait for the new nodes to join.
 func (a *adding) withDeferredWait(c confChange) confChange {
-	c.stageWant = a.deferredWant
-	c.stageWantText = a.deferredText
+	c.stagePostcondition = a.deferredPostcondition
+	c.stageWaitText = a.deferredText
 	c.stagePhase = a.deferredPhase
-	a.deferredWant = nil
+	a.deferredPostcondition = nil
 	a.deferredPhase = ""
 	return c
 }

@@ -89,10 +89,10 @@ func (ids newIDs) awaitIn(steps []node.Step) {
 		return
 	}
 	for i, s := range steps {
-		if s.Do.Want != nil {
-			want := *s.Do.Want
-			want.Members = ids.renumberMembers(want.Members)
-			steps[i].Do.Want = &want
+		if s.Do.Postcondition != nil {
+			post := *s.Do.Postcondition
+			post.Members = ids.renumberMembers(post.Members)
+			steps[i].Do.Postcondition = &post
 		}
 		for j, o := range s.Do.Ops {
 			if wait, err := op.WaitOf(o); o.Kind == op.KindAwaitIdle && err == nil {

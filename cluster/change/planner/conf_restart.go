@@ -37,7 +37,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 			KeepsResources: r.keepsResources,
 			Options:        r.stopOptions,
 		},
-		UndoRestarts: true, Undone: r.wantAfter(conf),
+		UndoRestarts: true, Undone: r.confIsLoaded(conf),
 	}
 	turn.Undone.Version = 0
 	if pair, isPair := r.view.Pair(); isPair {
@@ -114,13 +114,13 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 	p.Quorum.Lowest = node.QuorumPoint{Votes: 0, Expected: now.Expected, Quorum: now.Quorum}
 
 	names := node.MemberNames(r.members)
-	want := r.wantAfter(c.conf)
-	want.Links = view.MonitoredLinks(c.conf.Config())
-	want.Quorate = true
-	back := *want
+	post := r.confIsLoaded(c.conf)
+	post.Links = view.MonitoredLinks(c.conf.Config())
+	post.Quorate = true
+	back := *post
 	back.Links = r.linksBefore
 	back.Version = c.old.ConfigVersion()
-	want.Cmap = r.values
+	post.Cmap = r.values
 
 	stage := r.stageStep(c)
 	swap := r.swapStep(c)
@@ -129,9 +129,9 @@ func (r *rollout) planFullRestart(what string, conf *corosyncconf.File, wasApart
 		p.Steps = append(p.Steps, companion.RecertifyDevice(v, r.nodes, name)...)
 	}
 
-	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(r.count), Back: want}
+	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(r.count), Back: post}
 	if wasApart {
-		want.Soft = true // other links may be down
+		post.Soft = true // other links may be down
 	} else {
 		request.Undone = &back
 		request.AfterUndo = r.publishActs(c.back.Hash)

@@ -152,8 +152,8 @@ func TestConfIsVerifiedByWhatRuns(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range p.Steps {
-			if want := p.Steps[i].Do.Want; want != nil {
-				want.Cmap[0].Value = "6000" // as if it ran with another value than was written
+			if post := p.Steps[i].Do.Postcondition; post != nil {
+				post.Cmap[0].Value = "6000" // as if it ran with another value than was written
 			}
 		}
 		before := w.Machine("n1").Running()

@@ -107,7 +107,7 @@ func beginCreate(s CreateSpec, facts []*node.Facts) (founding, error) {
 
 	diff := corosyncconf.UnifiedDiff("/dev/null", node.ConfPath, nil, conf.Bytes())
 	p := &node.Plan{Cluster: s.Name, Notes: ps, Diff: diff}
-	p.RelyOn(facts...)
+	p.RecordPreconditions(facts...)
 	p.Quorum.After = view.WholeQuorum(conf.Config())
 
 	f := newFounding(s, p, conf, nodes, facts)
@@ -201,7 +201,7 @@ func (f founding) startCorosync() []node.Step {
 		Do:   node.ActOn(f.names, op.EnableUnit("corosync")),
 		Undo: []node.Act{node.ActOn(f.names, op.ResetBoot("corosync"), op.StopUnit("corosync"))}, // a reboot may have started it
 	}
-	formed := &node.Want{
+	formed := &node.Postcondition{
 		Members:  f.members,
 		Exactly:  true,
 		Quorate:  true,
@@ -213,7 +213,7 @@ func (f founding) startCorosync() []node.Step {
 		What:  "start corosync and wait for the cluster to form",
 		Class: node.ClassStart,
 		Phase: "start corosync",
-		Do:    node.Act{Nodes: f.names, Ops: []node.Op{op.StartUnit("corosync")}, Want: formed},
+		Do:    node.Act{Nodes: f.names, Ops: []node.Op{op.StartUnit("corosync")}, Postcondition: formed},
 		Undo:  []node.Act{node.ActOn(f.names, op.StopUnit("corosync"))},
 	}
 	switch {

@@ -478,7 +478,7 @@ func hasID(nodes []*view.Node, id node.ID) bool {
 
 // planStop stops nodes, and waits until the remaining members have seen them leave.
 func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, force bool) {
-	gone := d.roll.wantMembers()
+	gone := d.roll.membersAreTogether()
 	for _, n := range nodes {
 		gone.Gone = append(gone.Gone, n.Conf.ID)
 	}

@@ -181,7 +181,7 @@ func planLastStop(v *view.View, stop risk.Stop) []node.Step {
 	}
 	// in a rollback Pacemaker starts after that, and would fence a member that is late
 	if len(view.Partitions(v)) == 1 {
-		request.Undone = &node.Want{Members: v.RunningMembers(nil), Deadline: view.FormTime(len(stop.Nodes))}
+		request.Undone = &node.Postcondition{Members: v.RunningMembers(nil), Deadline: view.FormTime(len(stop.Nodes))}
 	}
 	return outofservice.For(v, request).Down()
 }

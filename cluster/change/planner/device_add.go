@@ -150,7 +150,7 @@ func (s DeviceSpec) planMissing(
 		// it reads its certificate when it starts
 		start.Do.Ops = []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
 		start.Do.Ops = append(start.Do.Ops, enableDevice(v, &p.Notes, notVoting)...)
-		start.Do.Want = companion.WantDevice(v.AsMembers(notVoting), false)
+		start.Do.Postcondition = companion.DeviceVotesOn(v.AsMembers(notVoting), false)
 		p.Steps = append(p.Steps, start)
 	}
 	return p, nil
@@ -216,7 +216,7 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 		ID:    "device",
 		What:  fmt.Sprintf("start corosync-qdevice on %s and wait for the quorum device to vote", problem.AndList(members)),
 		Class: node.ClassStart,
-		Do:    node.Act{Nodes: members, Ops: start, Want: r.wantDevice(r.members)},
+		Do:    node.Act{Nodes: members, Ops: start, Postcondition: r.deviceVotesOn(r.members)},
 		Undo:  undoStart,
 		Phase: "start corosync-qdevice on " + problem.AndList(members),
 	})
@@ -254,15 +254,15 @@ func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []node.
 	return ops
 }
 
-// wantDevice is the state in which the quorum device votes on members.
-func (r *rollout) wantDevice(members []node.Member) *node.Want {
-	want := r.wantAfter(r.conf)
-	want.Members = slices.Clone(members)
-	want.Device = true
-	want.Links = nil
-	want.Version = 0
-	want.Deadline = companion.DeviceTime
-	return want
+// deviceVotesOn is the state in which the quorum device votes on members.
+func (r *rollout) deviceVotesOn(members []node.Member) *node.Postcondition {
+	post := r.confIsLoaded(r.conf)
+	post.Members = slices.Clone(members)
+	post.Device = true
+	post.Links = nil
+	post.Version = 0
+	post.Deadline = companion.DeviceTime
+	return post
 }
 
 // Configure returns the configuration f with the quorum device in it, under the next version.

@@ -97,14 +97,14 @@ func (r *rollout) planNoDevice() error {
 		names := node.MemberNames(r.members)
 		expected := r.conf.Config().ExpectedVotes()
 		pacemaker.WarnOfGainedQuorum(&r.plan.Notes, r.view, r.members)
-		want := r.wantAfter(r.conf)
-		want.Quorate = true
+		post := r.confIsLoaded(r.conf)
+		post.Quorate = true
 		r.addSteps(node.Step{
 			ID:    "expect",
 			What:  fmt.Sprintf("restore quorum on %s without waiting for the other nodes", problem.AndList(names)),
 			Class: node.ClassReload,
 			// this ends wait_for_all
-			Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(expected)}, Want: want},
+			Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(expected)}, Postcondition: post},
 		})
 	}
 
@@ -156,14 +156,14 @@ func (r *rollout) dropDevice(f *corosyncconf.File) error {
 // planExpected plans that the members expect this number of votes until the next reload. A rollback returns to
 // the number from before, unless corosync refuses that because it would cost quorum.
 func (r *rollout) planExpected(before, votes int) {
-	want := r.wantAfter(r.conf)
-	want.Version = 0
-	want.Expected = votes
+	post := r.confIsLoaded(r.conf)
+	post.Version = 0
+	post.Expected = votes
 	names := node.MemberNames(r.members)
 	r.addSteps(node.Step{
 		ID:   fmt.Sprintf("expect-%d", r.count),
 		What: fmt.Sprintf("set expected votes to %d", votes), Class: node.ClassReload,
-		Do:   node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Want: want},
+		Do:   node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Postcondition: post},
 		Undo: []node.Act{{Nodes: names, One: true, Ops: []node.Op{op.TryExpectVotes(before)}}},
 	})
 }

@@ -75,7 +75,7 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 		})
 		r.addSteps(node.Step{
 			ID: "vote", What: "start corosync-qdevice on all nodes", Class: node.ClassStart,
-			Do: node.Act{Nodes: all, Ops: again[1:], Want: companion.WantDevice(r.members, !r.device)},
+			Do: node.Act{Nodes: all, Ops: again[1:], Postcondition: companion.DeviceVotesOn(r.members, !r.device)},
 		})
 		return nil
 	}
@@ -83,7 +83,7 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	for i, m := range r.members {
 		r.addSteps(view.InTurn(i+1, len(r.members), node.Step{
 			ID: fmt.Sprintf("vote-%d", i+1), What: "restart corosync-qdevice on " + m.Name, Class: node.ClassStart,
-			Do: node.Act{Nodes: []string{m.Name}, Ops: again, Want: companion.WantDevice([]node.Member{m}, !r.device)},
+			Do: node.Act{Nodes: []string{m.Name}, Ops: again, Postcondition: companion.DeviceVotesOn([]node.Member{m}, !r.device)},
 		})...)
 	}
 	return nil

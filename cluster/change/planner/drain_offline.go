@@ -259,7 +259,7 @@ func planGuestMoves(v *view.View, moved []pve.RecoveredGuest) node.Step {
 	}
 	return node.Step{
 		ID: "recover", What: "move the guests to " + problem.AndList(targets), Class: node.ClassPrepare,
-		Do: move, Undo: []node.Act{revert}, Stands: "the guests have been moved to " + problem.AndList(targets),
+		Do: move, Undo: []node.Act{revert}, CommitPoint: "the guests have been moved to " + problem.AndList(targets),
 	}
 }
 

@@ -76,7 +76,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 
 	// corosync refuses the old number if a node has joined since, or if it would end quorum. The rollback then says so.
 	names := node.MemberNames(members)
-	act.Want.Quorate = after.Quorate
+	act.Postcondition.Quorate = after.Quorate
 	undo := node.Act{Nodes: names, One: true, Ops: []node.Op{op.TryExpectVotes(status.Expected)}}
 	p.Steps = []node.Step{{
 		ID:    "expect",
@@ -164,10 +164,10 @@ func checkExpectedVotes(
 // setExpectedAct returns the act that sets the expected votes on one member, and waits until all have them.
 func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 	return node.Act{
-		Nodes: node.MemberNames(members),
-		One:   true,
-		Ops:   []node.Op{op.ExpectVotes(votes)},
-		Want:  &node.Want{Members: members, Expected: votes, Quorate: quorate, Deadline: view.FormTime(len(members))},
+		Nodes:         node.MemberNames(members),
+		One:           true,
+		Ops:           []node.Op{op.ExpectVotes(votes)},
+		Postcondition: &node.Postcondition{Members: members, Expected: votes, Quorate: quorate, Deadline: view.FormTime(len(members))},
 	}
 }
 
@@ -177,7 +177,7 @@ func expectOps(model *quorumcheck.Cluster, act node.Act, status quorum.Status) [
 	inTurn := act
 	inTurn.Ops = append([]node.Op{op.TryExpectVotes(status.Total)}, act.Ops...)
 	for _, act := range []node.Act{act, inTurn} {
-		if model.After(&node.Plan{}, act)[0].Tally(status.NodeID).Expected == act.Want.Expected {
+		if model.After(&node.Plan{}, act)[0].Tally(status.NodeID).Expected == act.Postcondition.Expected {
 			return act.Ops
 		}
 	}

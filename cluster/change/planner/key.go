@@ -117,7 +117,7 @@ func (r *rollout) planRekey(key []byte) error {
 		c.reloadBack = r.asReread(c.reloadBack, old, op.SwitchAndProveKey)
 	}
 	if hasPeers {
-		c.reload.Want = nil // the second reload shows it
+		c.reload.Postcondition = nil // the second reload shows it
 	}
 
 	r.addSteps(r.stageKeyStep(c, file, old))
@@ -141,7 +141,7 @@ func (r *rollout) planRekey(key []byte) error {
 
 	reset.phase = c.phase
 	reset.reload = r.asReread(reset.reload, file.Hash, op.ProveKey)
-	reset.reload.Want.Deadline = rejoinTime
+	reset.reload.Postcondition.Deadline = rejoinTime
 	stageReset := r.stageStep(reset) // it is a part of the first swap, which saves a round trip
 	swap.Do.Ops = slices.Concat(swap.Do.Ops, []node.Op{op.RetransmitAtOnce()}, stageReset.Do.Ops)
 	swap.Undo = append(stageReset.Undo, swap.Undo...)
@@ -167,9 +167,9 @@ func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) n
 	if len(r.members) > 0 {
 		first = []node.Op{op.CheckKeyReload()}
 		// An absent member would miss the reload, and one whose last reload has failed may fail again.
-		c.stageWant = r.wantAfter(c.old)
+		c.stagePostcondition = r.confIsLoaded(c.old)
 		if r.count > 1 { // an earlier reload of this plan has shown that reloads work
-			c.stageWant = r.wantMembers()
+			c.stagePostcondition = r.membersAreTogether()
 		}
 	}
 

@@ -67,7 +67,7 @@ func TestRotateGivesEveryNodeTheNewKey(t *testing.T) {
 func TestRotateStopsBeforeTheSwapIfTheLastReloadHasFailed(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	stage, rt := planRotate(t, w).Steps[0], w.Machine("n2").Runtime()
-	if missing := stage.Do.Want.WhatIsMissing(rt); missing != "" {
+	if missing := stage.Do.Postcondition.WhatIsMissing(rt); missing != "" {
 		t.Fatal(missing)
 	}
 	failed, err := quorum.ParseCmap([]byte("config.reload_status (u32) = 2\n"))
@@ -75,7 +75,7 @@ func TestRotateStopsBeforeTheSwapIfTheLastReloadHasFailed(t *testing.T) {
 		t.Fatal(err)
 	}
 	maps.Copy(rt.Cmap, failed)
-	if missing := stage.Do.Want.WhatIsMissing(rt); !strings.Contains(missing, "reload failed with error 2") {
+	if missing := stage.Do.Postcondition.WhatIsMissing(rt); !strings.Contains(missing, "reload failed with error 2") {
 		t.Errorf("the step %q misses %q", stage.What, missing)
 	}
 }
@@ -290,9 +290,9 @@ func TestARemovedNodeNeverGetsTheNewKey(t *testing.T) {
 
 // When the key cannot be changed on a node, or it is killed there and undone,
 // the node is out all the same, and the cluster knows that it owes itself a key.
-func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
+func TestADelnodeIsCommittedWhenItsRotationFails(t *testing.T) {
 	plan := planDelete(t, clustertest.Running(t, 3, 3, nil).View(t))
-	at := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.Stands != "" })
+	at := slices.IndexFunc(plan.Steps, func(s node.Step) bool { return s.CommitPoint != "" })
 	for _, step := range plan.Steps[at+1:] {
 		for _, victim := range victims(step) {
 			for _, end := range []string{"fails", "undo", "resume"} {
@@ -308,7 +308,7 @@ func TestADelnodeStandsWhenItsRotationFails(t *testing.T) {
 								return nil
 							}
 						}
-						if err := w.CarryOut(t, p); operation.Stood(err) != "n3 is no longer in the cluster" {
+						if err := w.CarryOut(t, p); operation.CommitPointOf(err) != "n3 is no longer in the cluster" {
 							t.Fatalf("error is %T: %v", err, err)
 						}
 					} else {

@@ -41,7 +41,7 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 	}
 
 	stop := risk.Stop{Purpose: risk.Rejoin, Nodes: apart, Options: risk.Options{NoOutage: s.NoOutage}}
-	back := &node.Want{Members: v.RunningMembers(nil), Quorate: true, Deadline: view.FormTime(len(v.Names()))}
+	back := &node.Postcondition{Members: v.RunningMembers(nil), Quorate: true, Deadline: view.FormTime(len(v.Names()))}
 	steps := outofservice.For(v, outofservice.Request{Stop: stop, ID: "apart", Back: back})
 	p, err := plan(s, withStopped(v, apart), steps.Down())
 	if err != nil {
@@ -54,7 +54,7 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 		return nil, err
 	}
 
-	p.RelyOn(v.ReachedFacts()...)
+	p.RecordPreconditions(v.ReachedFacts()...)
 	expectCommonFile(v, p)
 	p.Steps = append(p.Steps, steps.Up()...)
 	return p, nil
@@ -174,7 +174,7 @@ func (r *rollout) planRebuild(what string, conf *corosyncconf.File) error {
 	}
 	start := risk.Stop{Purpose: risk.Start, Nodes: node.MemberNames(r.members)}
 	// for what did not run before
-	up := outofservice.For(found, outofservice.Request{Stop: start, Back: &node.Want{Quorate: true}})
+	up := outofservice.For(found, outofservice.Request{Stop: start, Back: &node.Postcondition{Quorate: true}})
 	r.addSteps(slices.Concat(up.StartServices, up.StartHA)...)
 	return nil
 }

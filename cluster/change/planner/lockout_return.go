@@ -81,7 +81,7 @@ func newReturn(v *view.View, nodes []*view.Node) lockedOutReturn {
 		return r
 	}
 
-	r.down = outofservice.For(v, outofservice.Request{Stop: r.stop, ID: "apart", Back: &node.Want{}}).Down()
+	r.down = outofservice.For(v, outofservice.Request{Stop: r.stop, ID: "apart", Back: &node.Postcondition{}}).Down()
 	withCorosync := node.Step{Do: node.ActOn(r.stop.Nodes, op.StopUnit(companion.QdeviceUnit))} // systemd does that
 	r.stopped = view.AfterStop(v, &node.Plan{Steps: append(slices.Clone(r.down), withCorosync)})
 	return r
@@ -101,7 +101,7 @@ func (r lockedOutReturn) plan(start ServiceSpec, files *node.Plan) (*node.Plan, 
 		}
 	}
 
-	p.RelyOn(lists.Filter(r.view.ReachedFacts(), func(f *node.Facts) bool { return slices.Contains(p.NodeNames(), f.Node) })...)
+	p.RecordPreconditions(lists.Filter(r.view.ReachedFacts(), func(f *node.Facts) bool { return slices.Contains(p.NodeNames(), f.Node) })...)
 	for _, blob := range files.Blobs {
 		p.AddBlob(blob)
 	}

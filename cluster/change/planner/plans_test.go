@@ -92,8 +92,8 @@ func describePlan(p *node.Plan) string {
 			}
 			words = append(words, strings.Join(slices.DeleteFunc(op, func(word string) bool { return word == "" }), " "))
 		}
-		if a.Want != nil {
-			words = append(words, fmt.Sprintf("see %d members, without %v", len(a.Want.Members), a.Want.Gone))
+		if a.Postcondition != nil {
+			words = append(words, fmt.Sprintf("see %d members, without %v", len(a.Postcondition.Members), a.Postcondition.Gone))
 		}
 		fmt.Fprintf(&out, "    %s %s: %s\n", when, strings.Join(a.Nodes, ","), strings.Join(words, "; "))
 	}
@@ -103,8 +103,8 @@ func describePlan(p *node.Plan) string {
 		for _, a := range s.Undo {
 			act("undo", a)
 		}
-		if s.Stands != "" {
-			fmt.Fprintf(&out, "  -- commit point: %s\n", s.Stands)
+		if s.CommitPoint != "" {
+			fmt.Fprintf(&out, "  -- commit point: %s\n", s.CommitPoint)
 		}
 	}
 	return out.String()

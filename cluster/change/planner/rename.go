@@ -496,10 +496,10 @@ func (r *renaming) planEditWhileStopped(edit node.Step, undoEdit node.Act) []nod
 	hostname := r.hostnameStep()
 	stop := node.ActOn(request.Nodes, op.StopUnit(pacemaker.Unit))
 	restart := node.Act{
-		Nodes: request.Nodes,
-		Ops:   []node.Op{op.RestartAfter(hostname.ID, "corosync")},
-		Want:  request.Back,
-		Leave: []node.ID{n.Conf.ID},
+		Nodes:         request.Nodes,
+		Ops:           []node.Op{op.RestartAfter(hostname.ID, "corosync")},
+		Postcondition: request.Back,
+		Leave:         []node.ID{n.Conf.ID},
 	}
 
 	// The CIB goes back after corosync.conf, from which the controllers take the names. The node may have
@@ -512,7 +512,7 @@ func (r *renaming) planEditWhileStopped(edit node.Step, undoEdit node.Act) []nod
 	idle := op.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true}) // until the resources have returned
 	s.Drain[0].Undo = append(s.Rollback, node.Act{Nodes: request.Nodes, Ops: []node.Op{idle}, Soft: true})
 	joined := pacemaker.JoinStep(v, "joined", request.Nodes)
-	joined.Do.Want, joined.Undo = request.Back, []node.Act{stop} // a node that is cut off joins itself
+	joined.Do.Postcondition, joined.Undo = request.Back, []node.Act{stop} // a node that is cut off joins itself
 
 	// The node gets its work back before the commit point. It must run nothing while a rollback changes its name again.
 	s.Undrain[0].Undo = []node.Act{{Nodes: request.Nodes, Ops: s.Drain[0].Do.Ops, Soft: true}}
@@ -547,13 +547,13 @@ func (r *renaming) planTurn() outofservice.Request {
 	deadline := view.FormTime(len(v.Nodes))
 	return outofservice.Request{
 		Stop: stop, ID: fmt.Sprint(n.Conf.ID), IsTurn: true,
-		Gone: &node.Want{
+		Gone: &node.Postcondition{
 			Members:  v.RunningMembers(stop.Nodes),
 			Gone:     []node.ID{n.Conf.ID},
 			Quorate:  true,
 			Deadline: deadline,
 		},
-		Back: &node.Want{
+		Back: &node.Postcondition{
 			Members:  members,
 			Quorate:  true,
 			Links:    v.ConnectedLinks(members),

@@ -140,14 +140,14 @@ func planRollingRestart(
 		own := cmp.Or(v.PartitionOf(n), v.RemainingPartition(nil)) // a node whose corosync hangs is in none
 		quorate := own != nil && own.IsQuorate()
 		members := v.RunningBeside(own, nil)
-		turn.Back = &node.Want{
+		turn.Back = &node.Postcondition{
 			Members:  members,
 			Quorate:  quorate,
 			Links:    v.ConnectedLinks(members),
 			Cmap:     values,
 			Deadline: deadline,
 		}
-		turn.Gone = &node.Want{
+		turn.Gone = &node.Postcondition{
 			Members:  v.RunningBeside(own, turn.Nodes),
 			Gone:     []node.ID{n.Conf.ID},
 			Quorate:  quorate && away.Quorate,

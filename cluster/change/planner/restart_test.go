@@ -81,9 +81,9 @@ func TestRestartStopsWhenAMemberDiesMeanwhile(t *testing.T) {
 		return nil
 	}
 	for i := range p.Steps { // n3 is not waited for, or this would end before
-		if want := p.Steps[i].Do.Want; want != nil {
-			want.Members = slices.DeleteFunc(want.Members, func(m node.Member) bool { return m.Name == "n3" })
-			want.Links = nil
+		if post := p.Steps[i].Do.Postcondition; post != nil {
+			post.Members = slices.DeleteFunc(post.Members, func(m node.Member) bool { return m.Name == "n3" })
+			post.Links = nil
 		}
 	}
 	if err := w.CarryOut(t, p); problem.ProblemsOf(err) == nil || problem.ProblemsOf(err)[0].Code != problem.CodeQuorum {

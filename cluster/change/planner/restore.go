@@ -165,7 +165,7 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 		Notes:   ps,
 		Diff:    corosyncconf.UnifiedDiff("backup", node.ConfPath, old, v.Conf.Bytes()),
 	}
-	p.RelyOn(facts...)
+	p.RecordPreconditions(facts...)
 	p.Quorum.After = view.WholeQuorum(v.Conf.Config())
 	f := newFounding(spec, p, v.Conf, nodes, facts)
 	f.highestID = r.Backup.HighestID
@@ -242,7 +242,7 @@ func (r *Restoring) planDevice(f founding, v *view.View) (certify, start []node.
 	s.checkMembers(&p.Notes, v, r.Arbiter, nil)
 	step := view.StartStep("device", companion.QdeviceUnit, f.names)
 	step.Do.Ops = append(step.Do.Ops, f.join.BootOp(companion.QdeviceUnit))
-	step.Do.Want = companion.WantDevice(f.members, false)
+	step.Do.Postcondition = companion.DeviceVotesOn(f.members, false)
 	step.Undo = []node.Act{node.ActOn(f.names, companion.UnregisterDevice(), op.ResetBoot(companion.QdeviceUnit))}
 	return companion.RecertifyDevice(v, f.names, p.Cluster), []node.Step{step}
 }

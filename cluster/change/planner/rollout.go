@@ -201,23 +201,23 @@ func (r *rollout) leaveOut(goes func(name string) bool) {
 	r.members = lists.Filter(r.members, func(m node.Member) bool { return !goes(m.Name) })
 }
 
-// wantAfter returns what must be seen once conf has taken effect. Every member
+// confIsLoaded returns what must be seen once conf has taken effect. Every member
 // runs its version, and the cluster has lost neither links nor quorum.
-func (r *rollout) wantAfter(conf *corosyncconf.File) *node.Want {
-	return &node.Want{
+func (r *rollout) confIsLoaded(conf *corosyncconf.File) *node.Postcondition {
+	return &node.Postcondition{
 		Members: slices.Clone(r.members), Links: r.linksAfter, Version: conf.ConfigVersion(),
 		Quorate:  r.quorate && r.tallyWith(conf.Config(), r.members).Quorate,
 		Deadline: view.FormTime(len(r.members)),
 	}
 }
 
-// wantMembers returns what must be seen after a step that changes no configuration: the members
+// membersAreTogether returns what must be seen after a step that changes no configuration: the members
 // are together, and have not lost quorum.
-func (r *rollout) wantMembers() *node.Want {
-	want := r.wantAfter(r.conf)
-	want.Links = nil
-	want.Version = 0
-	return want
+func (r *rollout) membersAreTogether() *node.Postcondition {
+	post := r.confIsLoaded(r.conf)
+	post.Links = nil
+	post.Version = 0
+	return post
 }
 
 // findWaitForAll searches for a member that waits for all votes after a reload. It

@@ -29,13 +29,13 @@ type confChange struct {
 	reloadBack node.Act // makes those that stay load undo
 
 	// The extras.
-	stageOps, stageUndo []node.Op  // come last in stage, and in its undo
-	stageWant           *node.Want // is awaited at the end of stage
-	stageWantText       string     // says what that is
-	stagePhase          string     // the phase of stage, if that is not the change itself
-	undoBeforeReload    []node.Act // in the undo of swap: before the members reload the old file,
-	undoAfterReload     []node.Act // right after that,
-	undoLast            []node.Act // and at the end
+	stageOps, stageUndo []node.Op           // come last in stage, and in its undo
+	stagePostcondition  *node.Postcondition // is awaited at the end of stage
+	stageWaitText       string              // says what that is
+	stagePhase          string              // the phase of stage, if that is not the change itself
+	undoBeforeReload    []node.Act          // in the undo of swap: before the members reload the old file,
+	undoAfterReload     []node.Act          // right after that,
+	undoLast            []node.Act          // and at the end
 }
 
 // planEdit is planReplacement with an edited copy of the configuration.
@@ -107,10 +107,10 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 
 // forwardReload returns the act that makes the members load the new file of c.
 func (r *rollout) forwardReload(c confChange, first []node.Op) node.Act {
-	want := r.wantAfter(c.conf)
-	want.Cmap = r.values
+	post := r.confIsLoaded(c.conf)
+	post.Cmap = r.values
 
-	act := r.reloadAct(r.members, c.is.Hash, want, first...)
+	act := r.reloadAct(r.members, c.is.Hash, post, first...)
 	act.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
 	act.Force = r.force
 	return act
@@ -118,11 +118,11 @@ func (r *rollout) forwardReload(c confChange, first []node.Op) node.Act {
 
 // rollbackReload returns the act that makes members load the rollback file of c.
 func (r *rollout) rollbackReload(c confChange, members []node.Member, first []node.Op) node.Act {
-	want := r.wantAfter(c.undo)
-	want.Members = members
-	want.Links = r.linksBefore
+	post := r.confIsLoaded(c.undo)
+	post.Members = members
+	post.Links = r.linksBefore
 
-	act := r.reloadAct(members, c.back.Hash, want, first...)
+	act := r.reloadAct(members, c.back.Hash, post, first...)
 	act.Carry = carryingLinks(members, r.linksAfter, r.linksBefore)
 
 	oldLinks := c.old.Config().Links()
@@ -163,18 +163,18 @@ func (r *rollout) stageStep(c confChange) node.Step {
 	if c.what != "" {
 		what += ": " + c.what
 	}
-	if c.stageWant != nil {
-		what = c.stageWantText + ", then " + what
+	if c.stagePostcondition != nil {
+		what = c.stageWaitText + ", then " + what
 	}
 
 	return node.Step{
-		ID:     r.stepID("stage"),
-		What:   what,
-		Class:  node.ClassPrepare,
-		Stands: r.commitPoint,
-		Phase:  cmp.Or(c.stagePhase, c.phase),
-		Do:     node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Want: c.stageWant},
-		Undo:   []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
+		ID:          r.stepID("stage"),
+		What:        what,
+		Class:       node.ClassPrepare,
+		CommitPoint: r.commitPoint,
+		Phase:       cmp.Or(c.stagePhase, c.phase),
+		Do:          node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Postcondition: c.stagePostcondition},
+		Undo:        []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
 	}
 }
 
@@ -289,16 +289,16 @@ func (r *rollout) withRollbackVersion(conf *corosyncconf.File) (*corosyncconf.Fi
 
 // reloadAct returns the act that makes members load the configuration with the
 // hash conf. The operations in first come before the reload.
-func (r *rollout) reloadAct(members []node.Member, conf string, want *node.Want, first ...node.Op) node.Act {
+func (r *rollout) reloadAct(members []node.Member, conf string, post *node.Postcondition, first ...node.Op) node.Act {
 	_, waits := findWaitForAll(r.view)
 	reloads := slices.Repeat([]node.Op{op.ReloadConf()}, max(1, r.reloads))
 	return node.Act{
-		Nodes: node.MemberNames(members),
-		One:   true,
-		Ops:   slices.Concat(first, reloads),
-		Conf:  conf,
-		Waits: waits,
-		Want:  want,
+		Nodes:         node.MemberNames(members),
+		One:           true,
+		Ops:           slices.Concat(first, reloads),
+		Conf:          conf,
+		Waits:         waits,
+		Postcondition: post,
 	}
 }
 

@@ -256,7 +256,7 @@ func warnOfApart(ps *problem.Problems, v *view.View, nodes []string) {
 func startSteps(s ServiceSpec, v *view.View, nodes []string, stopped []node.Member, quorate bool) []node.Step {
 	conf := v.EffectiveConfig()
 	quorumWait := awaitQuorum(s, v)
-	joined := &node.Want{
+	joined := &node.Postcondition{
 		Members:  membersAfterStart(v, stopped),
 		Quorate:  quorate || len(quorumWait) > 0,
 		Links:    view.MonitoredLinks(conf),
@@ -314,7 +314,7 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	mayEndSplitBrain := v.QuorumState() == view.SplitBrain || v.IsQuorate() && areAllUnreadable
 	if mayEndSplitBrain { // a rollback would bring it back
 		for i := range p.Steps {
-			p.Steps[i].Undo, p.Steps[i].Stands = nil, "services that have stopped are not started again"
+			p.Steps[i].Undo, p.Steps[i].CommitPoint = nil, "services that have stopped are not started again"
 		}
 	}
 	return p, nil
@@ -355,7 +355,7 @@ func BeginStop(s ServiceSpec, v *view.View, purpose risk.Purpose) (*node.Plan, o
 	p.Quorum.Lowest = view.QuorumPoint(after)
 	p.Quorum.After = view.QuorumPoint(after)
 	stop.Nodes = running
-	gone := &node.Want{
+	gone := &node.Postcondition{
 		Members:  v.RunningBeside(v.RemainingPartition(running), slices.Concat(running, view.NamesOf(v.NodesIn(view.Unreadable)))),
 		Gone:     ids,
 		Quorate:  after.Quorate,
@@ -429,8 +429,8 @@ func awaitQuorum(s ServiceSpec, v *view.View) []node.Step {
 	return []node.Step{{
 		ID: "quorum", What: "wait for the cluster to become quorate", Class: node.ClassStart,
 		Do: node.Act{
-			Nodes: node.MemberNames(members),
-			Want:  &node.Want{Members: members, Quorate: true, Deadline: view.FormTime(len(members))},
+			Nodes:         node.MemberNames(members),
+			Postcondition: &node.Postcondition{Members: members, Quorate: true, Deadline: view.FormTime(len(members))},
 		},
 	}}
 }

@@ -200,7 +200,7 @@ func TestAColdStartBringsUpWhatItCan(t *testing.T) {
 			text := ""
 			if err != nil {
 				text = problem.ProblemsOf(err).Error()
-				if operation.Stood(err) == "" {
+				if operation.CommitPointOf(err) == "" {
 					t.Errorf("it does not say that what was started stands: %v", err)
 				}
 			}

@@ -469,7 +469,7 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 
 	r.commitPoint = "the nodes have the same corosync.conf" // the undo of the reload finishes it
 	chosen := r.chooseOrder(is)
-	do := r.reloadAct(r.members, "", r.wantAfter(is), chosen.forward...)
+	do := r.reloadAct(r.members, "", r.confIsLoaded(is), chosen.forward...)
 	do.Carry = carryingLinks(r.members, r.linksBefore, r.linksAfter)
 	hasOwnFile := func(name string) bool { return !v.HasClusterFile(v.Node(name).Facts) }
 	p.Diff = corosyncconf.UnifiedDiff(node.ConfPath, node.ConfPath+".new", v.Conf.Bytes(), is.Bytes()) +
@@ -501,7 +501,7 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 		Undo: append([]node.Act{
 			node.ActOn(sy.nodes, back.Put()),
 			node.ActOn(node.MemberNames(r.members), op.StartUnit("corosync")),
-			r.reloadAct(r.members, back.Hash, r.wantAfter(again), chosen.back...),
+			r.reloadAct(r.members, back.Hash, r.confIsLoaded(again), chosen.back...),
 		}, r.publishActs(back.Hash)...),
 	}
 	p.Steps = append(p.Steps, view.InPhase(phase, r.withPublish(reload, file.Hash, "")...)...)

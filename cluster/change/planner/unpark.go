@@ -65,7 +65,7 @@ func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node
 		p := v.NewPlan()
 		p.Notes = slices.Clone(ps)
 		join.Added = nil
-		p.RelyOn(facts...)
+		p.RecordPreconditions(facts...)
 		a := &adding{
 			v:     v,
 			plan:  p,
@@ -223,7 +223,7 @@ func (a *adding) putBackIntoService(s ServiceSpec) error {
 		v.Nodes = append(v.Nodes, view.Node{Name: names[i], Conf: &a.nodes[i], Facts: &started})
 	}
 
-	up := outofservice.For(v, outofservice.Request{Stop: s.stopOf(risk.Start, names), Back: a.roll.wantMembers()})
+	up := outofservice.For(v, outofservice.Request{Stop: s.stopOf(risk.Start, names), Back: a.roll.membersAreTogether()})
 	a.roll.addSteps(slices.Concat(up.StartServices, up.StartHA)...)
 
 	wait := pacemaker.AwaitStarted(v, names)

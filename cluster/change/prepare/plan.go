@@ -32,7 +32,7 @@ type Preparation struct {
 type change struct {
 	what        string
 	ops         []node.Op
-	commitPoint string // see node.Step.Stands
+	commitPoint string // see node.Step.CommitPoint
 
 	mayFail bool // a failure is only a warning
 }
@@ -61,7 +61,7 @@ func (ms Machines) plan() (*Preparation, error) {
 			p.plan.Nodes = append(p.plan.Nodes, node.PlanNode{
 				Name: name, Addresses: []string{cmp.Or(m.node.Address(), name)}, IsArbiter: m.isArbiter,
 			})
-			p.plan.RelyOn(m.facts)
+			p.plan.RecordPreconditions(m.facts)
 		}
 	}
 	if err := p.notes.Err(); err != nil {
@@ -130,7 +130,7 @@ func (p *Preparation) addStep(id string, ms Machines, changesOf func(*bareMachin
 			}
 			if !slices.Contains(whats, c.what) {
 				whats = append(whats, c.what)
-				shown = append(shown, node.Step{ID: id, What: c.what, Class: node.ClassPrepare, Stands: c.commitPoint})
+				shown = append(shown, node.Step{ID: id, What: c.what, Class: node.ClassPrepare, CommitPoint: c.commitPoint})
 			}
 			same := &shown[slices.Index(whats, c.what)]
 			same.Do.Nodes = append(same.Do.Nodes, name)
@@ -139,7 +139,7 @@ func (p *Preparation) addStep(id string, ms Machines, changesOf func(*bareMachin
 	if len(shown) == 0 {
 		return
 	}
-	step.What, step.Stands = strings.Join(whats, "; "), shown[0].Stands
+	step.What, step.CommitPoint = strings.Join(whats, "; "), shown[0].CommitPoint
 	if slices.ContainsFunc(shown, func(s node.Step) bool { return len(s.Do.Nodes) < len(step.Do.Nodes) }) {
 		step.Phase = describeByMachine(shown)
 	}

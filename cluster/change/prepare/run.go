@@ -15,7 +15,7 @@ import (
 func (p *Preparation) Run(ctx context.Context, x *operation.Executor, command string) error {
 	p.plan.Command = command
 	err := x.Run(ctx, &p.plan, p.nodes)
-	if undone, ok := errors.AsType[*operation.UndoneError](err); ok && undone.Stood == "" {
+	if undone, ok := errors.AsType[*operation.UndoneError](err); ok && undone.CommitPoint == "" {
 		return undone.Cause // downloads stay, so it is not true that everything was undone
 	}
 	return err
@@ -40,7 +40,7 @@ func (p *Preparation) RollBack(ctx context.Context, x operation.Executor, comman
 		}
 		step := node.Step{
 			ID: "close", What: "undo: " + last.What, Class: node.ClassPrepare,
-			Do: node.ActOn([]string{n.Name}, ops...), Stands: "ports that were already closed remain closed",
+			Do: node.ActOn([]string{n.Name}, ops...), CommitPoint: "ports that were already closed remain closed",
 		}
 		return x.Run(ctx, &node.Plan{Command: command, Nodes: []node.PlanNode{n}, Steps: []node.Step{step}}, p.nodes)
 	})
@@ -51,9 +51,9 @@ func (p *Preparation) RollBack(ctx context.Context, x operation.Executor, comman
 	_, committed := p.plan.FirstToUndo(len(p.plan.Steps) - 1)
 	switch {
 	case len(left) > 0:
-		return &operation.UnfinishedOpError{Cause: cause, Undo: left, Stood: committed, NotRestored: true}
+		return &operation.UnfinishedOpError{Cause: cause, Undo: left, CommitPoint: committed, NotRestored: true}
 	case committed != "":
-		return &operation.UndoneError{Cause: cause, Stood: committed}
+		return &operation.UndoneError{Cause: cause, CommitPoint: committed}
 	}
 	return cause
 }

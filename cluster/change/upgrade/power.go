@@ -123,8 +123,8 @@ func (g *guestShutdown) outsideHA() []node.Step {
 	}
 	return []node.Step{{
 		ID: "guests", What: "shut down the non-HA guests on " + problem.AndList(g.nodes), Class: node.ClassStop,
-		Do:     g.act(op.WithoutForce(op.StopAllGuests(), g.timeout)),
-		Stands: "guests that were shut down stay off",
+		Do:          g.act(op.WithoutForce(op.StopAllGuests(), g.timeout)),
+		CommitPoint: "guests that were shut down stay off",
 	}}
 }
 
@@ -146,7 +146,7 @@ func (g *guestShutdown) ofHA(ps *problem.Problems) []node.Step {
 	return []node.Step{{
 		ID: "ha-guests", What: "shut down the HA guests (HA will start them again after boot)", Class: node.ClassStop,
 		// HA runs again on a node that has rebooted.
-		Do:     g.act(op.CheckWatchdogReleased(), op.WithoutForce(op.StopFrozenGuests(), g.timeout)),
-		Stands: "HA is stopped, and its guests stay off until HA is started again",
+		Do:          g.act(op.CheckWatchdogReleased(), op.WithoutForce(op.StopFrozenGuests(), g.timeout)),
+		CommitPoint: "HA is stopped, and its guests stay off until HA is started again",
 	}}
 }

@@ -36,10 +36,10 @@ func newTurn(s Spec, v *view.View, f Forecast, survey Survey) turn {
 			Migrate: s.Migrate, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
 		},
 	}
-	healthy := &node.Want{
+	healthy := &node.Postcondition{
 		Members: v.RunningMembers(nil), Quorate: true, Links: view.MonitoredLinks(v.EffectiveConfig()), Device: v.HasDevice(), Deadline: deadline,
 	}
-	gone := &node.Want{Members: v.RunningMembers(stop.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: true, Deadline: deadline}
+	gone := &node.Postcondition{Members: v.RunningMembers(stop.Nodes), Gone: []node.ID{n.Conf.ID}, Quorate: true, Deadline: deadline}
 	request := outofservice.Request{Stop: stop, ID: fmt.Sprint(n.Conf.ID), IsTurn: true, Updates: len(f.Packages) > 0, Gone: gone, Back: healthy}
 	request.MayStayUp = f.Reboot == auto
 	return turn{v: v, spec: s, forecast: f, survey: survey, request: request}
@@ -50,7 +50,7 @@ func newTurn(s Spec, v *view.View, f Forecast, survey Survey) turn {
 func (t turn) allSteps(everyNode []string) []node.Step {
 	s, storage := outofservice.For(t.v, t.request), t.cephSteps()
 	check := t.step("check", node.ClassPrepare, "check that the cluster is healthy before %s goes down")
-	check.Do.Nodes, check.Do.Want, check.Undo = everyNode, t.request.Back, s.Rollback
+	check.Do.Nodes, check.Do.Postcondition, check.Undo = everyNode, t.request.Back, s.Rollback
 	units := "corosync on " + t.forecast.Node
 	if len(s.StopPacemaker) > 0 {
 		units = "corosync and Pacemaker on " + t.forecast.Node

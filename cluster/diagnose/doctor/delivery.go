@@ -21,7 +21,7 @@ const stallTime = 5 * time.Second
 // findStalledRing finds a membership whose token goes round, while a message never arrives. All later messages wait behind it.
 func (d *diagnosis) findStalledRing() {
 	var evidence []string
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if line, isStalled := findStall(s.Log, n.Facts.Clock); isStalled && view.IsActive(n) {
 			evidence = append(evidence, n.Name+": "+line.Text)
 		}

@@ -28,8 +28,8 @@ const (
 // fileSystemsOf returns the file systems that a node needs. If df could not say more, these are the
 // two whose free space is among the facts.
 func fileSystemsOf(f *node.Facts) []node.FileSystem {
-	if len(f.Signs.FileSystems) > 0 {
-		return f.Signs.FileSystems
+	if len(f.Symptoms.FileSystems) > 0 {
+		return f.Symptoms.FileSystems
 	}
 	var all []node.FileSystem
 	for _, dir := range []string{"/etc", "/var/lib"} {
@@ -63,7 +63,7 @@ func (d *diagnosis) lacksSharedMemory(n *view.Node) bool {
 
 // findFullDisks finds file systems that are full, out of inodes or read-only.
 func (d *diagnosis) findFullDisks() {
-	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Symptoms) {
 		var reported []string
 		for _, fs := range fileSystemsOf(n.Facts) {
 			if isUnusable(fs) && !slices.Contains(reported, fs.Mount) {
@@ -143,7 +143,7 @@ var missingDirectory = regexp.MustCompile(`(?:state directory (/\S+)\.|open logf
 
 // findMissingDirectories finds directories without which corosync exits. It does not create them.
 func (d *diagnosis) findMissingDirectories() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		m := missingDirectory.FindStringSubmatch(strings.Join(s.Test, "\n"))
 		if m == nil {
 			return

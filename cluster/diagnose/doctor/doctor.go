@@ -226,8 +226,8 @@ func (c *RootCause) asWarning() *RootCause {
 var notThere = []problem.Code{problem.CodeInactive, problem.CodeCorosync, problem.CodePartition, problem.CodeLinkDown}
 
 // eachExamined is eachPartlyExamined for the nodes whose facts are complete. For the others, status has the reason.
-func (d *diagnosis) eachExamined(f func(*view.Node, *node.Signs)) {
-	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
+func (d *diagnosis) eachExamined(f func(*view.Node, *node.Symptoms)) {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Symptoms) {
 		if len(n.Facts.Unread()) == 0 {
 			f(n, s)
 		}
@@ -236,12 +236,12 @@ func (d *diagnosis) eachExamined(f func(*view.Node, *node.Signs)) {
 
 // eachPartlyExamined calls f for each node of the nodelist that was examined as root.
 // Reinstalled machines are left out: they have nothing of the cluster that could be wrong. So are those of findHalfDone.
-func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Signs)) {
+func (d *diagnosis) eachPartlyExamined(f func(*view.Node, *node.Symptoms)) {
 	for i := range d.v.Nodes {
 		n := &d.v.Nodes[i]
-		isExamined := n.Conf != nil && n.Facts != nil && n.Facts.Signs != nil && n.Facts.UID == 0
+		isExamined := n.Conf != nil && n.Facts != nil && n.Facts.Symptoms != nil && n.Facts.UID == 0
 		if isExamined && !d.v.IsNewMachine(n) && !slices.Contains(d.halfDone, n.Name) {
-			f(n, n.Facts.Signs)
+			f(n, n.Facts.Symptoms)
 		}
 	}
 }
@@ -369,7 +369,7 @@ func (d *diagnosis) asRoot(f finding.Finding) *RootCause {
 			c.rank = rankPartialStart
 		}
 		c.leadToCommand("To start the node, run the following command.")
-		d.addFailedJoin(c, d.v.Node(f.Node).Facts.Signs)
+		d.addFailedJoin(c, d.v.Node(f.Node).Facts.Symptoms)
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
 		c.rank = rankVersion
 		d.fixBySync(c, d.v.Node(f.Node))

@@ -20,7 +20,7 @@ import (
 // and those that cost quorum.
 func (d *diagnosis) findBadFiles() {
 	files := d.v.NewFileJudge()
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		c := n.Facts.Conf
 		switch files.Verdict(n.Facts) {
 		case view.FileMissing, view.FileDefault, view.FileForeign:
@@ -188,7 +188,7 @@ func (d *diagnosis) findOtherVersions() {
 	if member := d.v.PVEMember(); member != nil && member.PVE.Writable && member.PVE.Conf.Hash == files.Hash {
 		current = d.v.Conf.ConfigVersion() // /etc/pve decides, whatever a node has loaded
 	}
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if slices.Contains(d.overwritten, n.Name) {
 			return
 		}

@@ -245,14 +245,14 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	}
 	file := p.ConfFile(good)
 	p.Steps = append(p.Steps, node.Step{
-		ID:     "conf",
-		What:   fmt.Sprintf("restore the last working corosync.conf as version %d on %s", good.ConfigVersion(), problem.AndList(names)),
-		Class:  node.ClassSwitch,
-		Do:     node.ActOn(names, view.NoteUsedIDs(good, 0, 0), file.Test(), file.Put()),
-		Undo:   []node.Act{node.ActOn(names, op.RestoreFile(node.ConfPath))},
-		Stands: "the nodes keep the restored corosync.conf",
+		ID:          "conf",
+		What:        fmt.Sprintf("restore the last working corosync.conf as version %d on %s", good.ConfigVersion(), problem.AndList(names)),
+		Class:       node.ClassSwitch,
+		Do:          node.ActOn(names, view.NoteUsedIDs(good, 0, 0), file.Test(), file.Put()),
+		Undo:        []node.Act{node.ActOn(names, op.RestoreFile(node.ConfPath))},
+		CommitPoint: "the nodes keep the restored corosync.conf",
 	})
-	back := &node.Want{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}
+	back := &node.Postcondition{Members: members, Quorate: t.Quorate, Links: view.MonitoredLinks(conf), Soft: true, Deadline: view.FormTime(len(names))}
 	start := outofservice.Request{Stop: risk.Stop{Purpose: risk.Start, Nodes: names}, Back: back, CommitPoint: planner.StartCommitPoint}
 	p.Steps = append(p.Steps, outofservice.For(mended, start).Up()...)
 	if t.Quorate {
@@ -306,8 +306,8 @@ func lastGood(v *view.View) *corosyncconf.File {
 	}
 	var kept, best *corosyncconf.File
 	for _, f := range v.ReachedFacts() {
-		if f.Signs != nil {
-			for _, text := range f.Signs.Kept {
+		if f.Symptoms != nil {
+			for _, text := range f.Symptoms.Kept {
 				kept = newer(kept, text)
 			}
 		}

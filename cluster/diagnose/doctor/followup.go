@@ -56,7 +56,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 func findChangeTo(ctx context.Context, n node.Node, version uint64) *node.Entry {
 	past, _ := n.Past(ctx) // it is only evidence
 	activates := func(s node.Step) bool {
-		return s.Do.Want != nil && s.Do.Want.Version == version && s.Do.HasOp(op.KindReloadConf)
+		return s.Do.Postcondition != nil && s.Do.Postcondition.Version == version && s.Do.HasOp(op.KindReloadConf)
 	}
 	for _, p := range past {
 		if p.Entry.Plan != nil && slices.ContainsFunc(p.Entry.Plan.Steps, activates) {

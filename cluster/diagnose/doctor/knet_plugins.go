@@ -28,7 +28,7 @@ func (d *diagnosis) findMissingPlugins() {
 			continue
 		}
 
-		d.eachExamined(func(n *view.Node, _ *node.Signs) {
+		d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 			if n.Facts.KnetPlugins.Lacks(plugin) {
 				p := machine.MissingPlugin(n, plugin)
 				d.add(rankFile, p.Code, n, p.HowTo(), "%s", p.Message).explaining(notThere...)

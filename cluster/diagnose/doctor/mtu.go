@@ -23,7 +23,7 @@ type linkInterface struct {
 }
 
 // configuredInterface returns what the node's interfaces file says of an interface, or nil.
-func configuredInterface(s *node.Signs, name string) *ifupdown.Interface {
+func configuredInterface(s *node.Symptoms, name string) *ifupdown.Interface {
 	return ifupdown.Parse(s.InterfacesFile).Read(ifupdown.Ifupdown2).Interface(name)
 }
 
@@ -64,7 +64,7 @@ func (d *diagnosis) findMTUFaults(working map[int][]linkInterface) {
 			}
 		}
 	}
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if lines := lastLogLines(s, "possible MTU misconfiguration"); len(lines) > 0 && !d.hasCause(rankNetwork, n) {
 			d.add(rankNetwork, problem.CodeMTU, nil,
 				howto.Step("Lower the MTU of the interfaces to match the network, or set totem.knet_mtu"),
@@ -89,7 +89,7 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 		c.Remedy = howto.Join(c.Remedy,
 			howto.Step("The following command lasts only until the next reboot, so also set the MTU in the node's network configuration"))
 	case i.configuredMTU() == want:
-	case !n.Facts.Signs.HasIfupdown2: // net set would refuse
+	case !n.Facts.Symptoms.HasIfupdown2: // net set would refuse
 		c.Remedy = howto.Join(c.Remedy, howto.Say(fmt.Sprintf(
 			`The following command lasts only until the next reboot, so also set "mtu %d" for %s in %s.`,
 			want, name, network.InterfacesPath)))

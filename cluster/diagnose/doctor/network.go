@@ -26,7 +26,7 @@ import (
 func (d *diagnosis) usualInterface(link int) string {
 	names := map[string]int{}
 	best := ""
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if a, ok := view.AddressOnLink(n, link); ok {
 			if i := s.OnLink(a); i != nil {
 				if names[i.Name]++; names[i.Name] > names[best] {
@@ -58,7 +58,7 @@ func (d *diagnosis) findInterfaceFaults() {
 		return c
 	}
 	working := map[int][]linkInterface{}
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		for _, link := range d.conf.Links() {
 			a, ok := view.AddressOnLink(n, link)
 			if !ok || len(s.Interfaces) == 0 {
@@ -73,14 +73,14 @@ func (d *diagnosis) findInterfaceFaults() {
 				}
 			case i == nil:
 				var holder *view.Node
-				d.eachExamined(func(o *view.Node, os *node.Signs) {
+				d.eachExamined(func(o *view.Node, os *node.Symptoms) {
 					if o != n && os.OnLink(a) != nil {
 						holder = o
 					}
 				})
 				move := d.moveLink(n, link)
 				if holder != nil {
-					there := holder.Facts.Signs.OnLink(a)
+					there := holder.Facts.Symptoms.OnLink(a)
 					at := slices.IndexFunc(there.Addrs, func(p netip.Prefix) bool { return p.Addr().Unmap() == a })
 					take := view.CommandOnNode(holder, ssh.Quote("ip", "addr", "del", there.Addrs[at].String(), "dev", there.Name))
 					remove := howto.If("If "+holder.Name+" does not need the address, remove it from that node", take)
@@ -93,7 +93,7 @@ func (d *diagnosis) findInterfaceFaults() {
 					"the address %s is not assigned to any interface", a)
 				if dev := d.usualInterface(link); dev != "" {
 					bits := 24
-					d.eachExamined(func(_ *view.Node, os *node.Signs) {
+					d.eachExamined(func(_ *view.Node, os *node.Symptoms) {
 						for _, i := range os.Interfaces {
 							for _, p := range i.Addrs {
 								if p.Contains(a) && !p.Addr().IsLoopback() {
@@ -143,7 +143,7 @@ func (d *diagnosis) moveLink(n *view.Node, link int) howto.Remedy {
 // isPluggedIn reports whether any node has its address on a link, on an interface that works.
 func (d *diagnosis) isPluggedIn(link int) bool {
 	found := false
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if a, known := view.AddressOnLink(n, link); known {
 			i := s.OnLink(a)
 			found = found || i != nil && i.Up && i.Carrier
@@ -154,7 +154,7 @@ func (d *diagnosis) isPluggedIn(link int) bool {
 
 // findFirewalls finds packet filters that block links which are down, or would keep a stopped node from joining.
 func (d *diagnosis) findFirewalls() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if len(s.Filter) == 0 {
 			return
 		}
@@ -226,7 +226,7 @@ func (d *diagnosis) blockingFilters(n *view.Node, link int) []machine.Block {
 // firstSuspect returns at most one filter that may explain why a link of a running node is down.
 func (d *diagnosis) firstSuspect(n *view.Node, link int, device string) []machine.Block {
 	a, known := view.AddressOnLink(n, link)
-	for _, f := range n.Facts.Signs.Filter {
+	for _, f := range n.Facts.Symptoms.Filter {
 		mayBlock := (!known || f.AppliesTo(a)) && f.Blocks(node.LinkPort(d.conf, link))
 		if mayBlock && (d.hasLinkDown(n, link) || d.keepsUnreachedOut(n, f, link, device)) {
 			return []machine.Block{{Filter: f}}
@@ -237,7 +237,7 @@ func (d *diagnosis) firstSuspect(n *view.Node, link int, device string) []machin
 
 // addFailedJoin puts a network test before the advice to start a node that saw no other member during its last run.
 // The log cannot show whether the network has been repaired since, so the start is still offered.
-func (d *diagnosis) addFailedJoin(c *RootCause, s *node.Signs) {
+func (d *diagnosis) addFailedJoin(c *RootCause, s *node.Symptoms) {
 	if s == nil || len(d.parts) == 0 {
 		return
 	}
@@ -326,7 +326,7 @@ func (d *diagnosis) findNameFaults() {
 				continue
 			}
 			means := map[string][]string{}
-			d.eachExamined(func(o *view.Node, _ *node.Signs) {
+			d.eachExamined(func(o *view.Node, _ *node.Symptoms) {
 				if all := o.Facts.Resolved[host]; len(all) > 0 {
 					means[all[0].Unmap().String()] = append(means[all[0].Unmap().String()], o.Name)
 				}
@@ -379,7 +379,7 @@ func (d *diagnosis) addOtherHostname(n *view.Node) {
 // findBondFaults finds bonds that have lost their redundancy. Corosync notices nothing until the
 // last port fails.
 func (d *diagnosis) findBondFaults() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		for _, f := range s.BondFaults {
 			d.add(rankRisk, problem.CodeBondDegraded, n, howto.Say(f.Remedy), "%s", f.Message).asWarning()
 		}
@@ -391,7 +391,7 @@ func (d *diagnosis) findSharedNICs() {
 	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // link set has a temporary link on the same NIC
 		return
 	}
-	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+	d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 		var found problem.Problems
 		machine.WarnOfSharedNICs(&found, *n.Conf, n.Facts)
 		for _, p := range found {
@@ -402,7 +402,7 @@ func (d *diagnosis) findSharedNICs() {
 
 // findUnsavedAddresses finds ring addresses that will be gone after the next boot.
 func (d *diagnosis) findUnsavedAddresses() {
-	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+	d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 		for _, l := range d.asked.bootNetworks[n.Name].Losses(n, bootnet.RingAddresses(n)...) {
 			d.add(rankRisk, problem.CodeAddressAtBoot, n, l.Advice, "%s", l.Message).asWarning().command = l.Command
 		}

@@ -99,7 +99,7 @@ func (d *diagnosis) hasCause(r rank, n *view.Node) bool {
 }
 
 // testOutput returns the first lines of corosync -t as evidence, at most three.
-func (d *diagnosis) testOutput(s *node.Signs) []string {
+func (d *diagnosis) testOutput(s *node.Symptoms) []string {
 	var out []string
 	for _, line := range s.Test[:min(len(s.Test), 3)] {
 		out = append(out, "corosync -t: "+line)
@@ -108,7 +108,7 @@ func (d *diagnosis) testOutput(s *node.Signs) []string {
 }
 
 // lastLogLines returns, for each text, the last line of the log that contains it.
-func lastLogLines(s *node.Signs, texts ...string) []string {
+func lastLogLines(s *node.Symptoms, texts ...string) []string {
 	var out []string
 	for _, line := range slices.Backward(s.Log) {
 		i := slices.IndexFunc(texts, func(t string) bool { return strings.Contains(line.Text, t) })
@@ -175,7 +175,7 @@ func (d *diagnosis) findKeyFaults() {
 	outdated, odd, keys := view.OutdatedApart(d.parts), status.NamesWithOddKey(d.v), d.v.NamesByKey()
 	hasKey := func(f *node.Facts) bool { return f.Key.Exists || !f.Knows(node.PartKey) }
 	isLostEverywhere := len(d.v.NodesIn(view.Stopped)) == len(d.v.Names()) && !slices.ContainsFunc(d.v.ReachedFacts(), hasKey) && d.v.HaveOneFile()
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		f := n.Facts
 		if f.PVE == nil { // pvecm itself leaves the key readable
 			d.findReadableKey(n, s)
@@ -221,7 +221,7 @@ func (d *diagnosis) howToMakeKey() howto.Remedy {
 
 // findUnusedKey finds that corosync on a node was started before the node got its present
 // key, and so takes no part.
-func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
+func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Symptoms) {
 	if started := s.Started; len(d.parts) > 1 && d.parts[0].IsQuorate() && seesNobodyElse(n) && !slices.Contains(d.parts[0].Seen, n) &&
 		!started.IsZero() && s.KeyTime.After(started) {
 		c := d.add(rankKey, problem.CodeKeyDrift, n, howto.Step("Restart corosync. The node does not currently count towards quorum"),
@@ -239,7 +239,7 @@ func (d *diagnosis) findUnusedKey(n *view.Node, s *node.Signs) {
 }
 
 // findReadableKey finds that others than root can read the key.
-func (d *diagnosis) findReadableKey(n *view.Node, s *node.Signs) {
+func (d *diagnosis) findReadableKey(n *view.Node, s *node.Symptoms) {
 	if mode, err := strconv.ParseUint(s.KeyMode, 8, 32); err == nil && (mode&0o077 != 0 || s.KeyOwner != "root") {
 		remedy := howto.Step("Make the file readable by root only. The key then counts as exposed until it is rotated")
 		d.add(rankRisk, problem.CodeKeyMode, n, remedy, "%s is readable by users other than root", node.KeyPath).
@@ -256,7 +256,7 @@ func seesNobodyElse(n *view.Node) bool {
 // findUnitFaults finds services that are masked, stopped or failed. It runs after
 // the rules that find the deeper reasons why a node does not start.
 func (d *diagnosis) findUnitFaults() {
-	d.eachPartlyExamined(func(n *view.Node, s *node.Signs) {
+	d.eachPartlyExamined(func(n *view.Node, s *node.Symptoms) {
 		u := n.Facts.Units["corosync"]
 		deeper := d.hasCause(rankFile, n) || d.hasCause(rankKey, n) || d.hasCause(rankVersion, n) || d.hasCause(rankDisk, n) ||
 			d.hasWrongName(n)
@@ -285,7 +285,7 @@ func (d *diagnosis) findUnitFaults() {
 			d.fixByStart(c, n)
 		case d.lacksSharedMemory(n): // that is why it does not answer, and a restart would fail
 		case n.Facts.HasBrokenTools():
-		case view.IsActive(n) && n.Facts.Runtime.Err != nil && s.Exit != "": // the signs are read after the facts
+		case view.IsActive(n) && n.Facts.Runtime.Err != nil && s.Exit != "": // the symptoms are read after the facts
 			d.add(rankHung, problem.CodeCorosync, n, howto.Step("Run doctor again to find out why"),
 				"corosync exited while the node was being checked (%s)", s.Exit).
 				explaining(notThere...).explaining(problem.CodeNoAnswer)
@@ -310,7 +310,7 @@ func (d *diagnosis) findUnitFaults() {
 // enables it only where most nodes have it enabled.
 func (d *diagnosis) findBootFaults() {
 	var enabled, disabled []string
-	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+	d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 		switch u := n.Facts.Units["corosync"]; {
 		case n.Facts.PVE != nil: // pve-cluster.service starts corosync, enabled or not
 		case u.Enabled:
@@ -362,7 +362,7 @@ func (d *diagnosis) findDeviceFaults() {
 		return
 	}
 	outdated := view.OutdatedApart(d.parts)
-	d.eachExamined(func(n *view.Node, symptoms *node.Signs) {
+	d.eachExamined(func(n *view.Node, symptoms *node.Symptoms) {
 		if slices.Contains(outdated, n) { // the remedy of findOutdatedApart starts its device too
 			return
 		}
@@ -429,7 +429,7 @@ func (d *diagnosis) findClockFaults() {
 
 // findLogFaults finds faults that only the log shows. It considers the last hour.
 func (d *diagnosis) findLogFaults() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		var paused *node.LogLine
 		for i, l := range s.Log {
 			switch {
@@ -449,7 +449,7 @@ func (d *diagnosis) findLogFaults() {
 
 // findFailedTools says what was not examined, so that its faults do not seem to be absent.
 func (d *diagnosis) findFailedTools() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		for _, failure := range s.FailedTools {
 			d.add(rankRisk, problem.CodeNoAnswer, n, howto.Step("Run that tool on the node to see why it fails"),
 				"some checks were skipped because a tool failed: %s", failure).asWarning()

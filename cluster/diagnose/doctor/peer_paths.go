@@ -167,10 +167,10 @@ func (p *peerPath) family() string {
 // findPathFaults finds wrong routes, ARP entries and IPv6 neighbour entries on links that are down.
 func (d *diagnosis) findPathFaults() {
 	for _, p := range d.asked.paths {
-		if len(p.chosen) == 0 || p.from.Facts.Signs == nil {
+		if len(p.chosen) == 0 || p.from.Facts.Symptoms == nil {
 			continue
 		}
-		own := p.from.Facts.Signs.OnLink(p.source)
+		own := p.from.Facts.Symptoms.OnLink(p.source)
 		if own == nil || !own.Up || !own.Carrier { // findInterfaceFaults reports that
 			continue
 		}
@@ -198,7 +198,7 @@ func hasAddress(i node.Interface, a netip.Addr) bool {
 func (d *diagnosis) findWrongRoute(p *peerPath, own *node.Interface) *RootCause {
 	network, device, gateway := networkOf(own, p.source), p.chosen.value("dev"), p.chosen.value("via")
 	// In a full mesh, several interfaces have the address. With a routing daemon, only the loopback has it.
-	isOwnDevice := network.IsSingleIP() || slices.ContainsFunc(p.from.Facts.Signs.Interfaces, func(i node.Interface) bool {
+	isOwnDevice := network.IsSingleIP() || slices.ContainsFunc(p.from.Facts.Symptoms.Interfaces, func(i node.Interface) bool {
 		return i.Name == device && hasAddress(i, p.source)
 	})
 	var fault string
@@ -285,7 +285,7 @@ func (d *diagnosis) findWrongNeighbour(p *peerPath) *RootCause {
 	}
 	mac, isStatic := entry.value("lladdr"), slices.Contains(entry, "PERMANENT") || slices.Contains(entry, "NOARP")
 	remove := view.CommandOnNode(p.from, ssh.Quote("ip", "neigh", "del", p.target.String(), "dev", device))
-	if p.to.Facts == nil || p.to.Facts.Signs == nil {
+	if p.to.Facts == nil || p.to.Facts.Symptoms == nil {
 		if !isStatic {
 			return nil
 		}
@@ -294,7 +294,7 @@ func (d *diagnosis) findWrongNeighbour(p *peerPath) *RootCause {
 			"link %d: node %s (%s) is unreachable, and this node has a static %s for it", p.link, p.to.Name, p.target, kind).
 			addEvidence("ip neigh: " + entry.String()).asWarning()
 	}
-	peer := p.to.Facts.Signs
+	peer := p.to.Facts.Symptoms
 	right := peer.OnLink(p.target)
 	// Linux answers ARP on every interface, and some bonds answer with the address of a port.
 	isPeers := slices.ContainsFunc(peer.Interfaces, func(i node.Interface) bool {
@@ -328,7 +328,7 @@ func (p *peerPath) isProxied(mac string) bool {
 // findOwnerOfMAC returns the name of the node that has a MAC address, or "".
 func (d *diagnosis) findOwnerOfMAC(mac string) string {
 	owner := ""
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if slices.ContainsFunc(s.Interfaces, func(i node.Interface) bool { return i.MAC == mac }) {
 			owner = n.Name
 		}

@@ -41,7 +41,7 @@ func (d *diagnosis) explainFailedPmxcfs(c *RootCause, n *view.Node, localChanges
 	}
 
 	c.command = view.CommandOnNode(n, restartPmxcfs)
-	log := &node.Signs{Log: n.Facts.Signs.PVELog}
+	log := &node.Symptoms{Log: n.Facts.Symptoms.PVELog}
 	hasGoodCopy := slices.ContainsFunc(d.v.NodesIn(view.Member), func(m *view.Node) bool {
 		return m.IsRead() && m.Facts.PVE != nil && m.Facts.PVE.Writable && !m.Facts.HasLonePmxcfs()
 	})

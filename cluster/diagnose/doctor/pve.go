@@ -14,14 +14,14 @@ import (
 // findPmxcfsFaults finds faults of Proxmox VE's cluster file system on a node. A read-only
 // /etc/pve without quorum is normal, and no cause of its own.
 func (d *diagnosis) findPmxcfsFaults() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		p, local := n.Facts.PVE, n.Facts.Conf
 		if p == nil {
 			return
 		}
 		runs := view.IsActive(n) && n.Facts.Runtime.Err == nil
 		tells := func(c *RootCause, texts ...string) *RootCause {
-			return c.explaining(problem.CodePmxcfs, problem.CodeConfigDrift).addEvidence(lastLogLines(&node.Signs{Log: s.PVELog}, texts...)...)
+			return c.explaining(problem.CodePmxcfs, problem.CodeConfigDrift).addEvidence(lastLogLines(&node.Symptoms{Log: s.PVELog}, texts...)...)
 		}
 		switch {
 		case !p.Mounted:
@@ -139,7 +139,7 @@ func (d *diagnosis) findLeftKeyCopies() {
 	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // the operation removes it when it ends
 		return
 	}
-	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+	d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 		if p := n.Facts.PVE; p == nil || !p.HasKeyCopy {
 			return
 		}

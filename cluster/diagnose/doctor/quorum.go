@@ -270,7 +270,7 @@ func (d *diagnosis) findAheadApart() {
 // justStarted returns the nodes on which corosync may not have had the time to join.
 func (d *diagnosis) justStarted() []string {
 	var names []string
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if !s.Started.IsZero() && n.Facts.Clock.Sub(s.Started) < view.JoinTime {
 			names = append(names, n.Name)
 		}

@@ -33,7 +33,7 @@ func (d *diagnosis) oldAddress(of corosyncconf.Node, link int) {
 	name := of.Addrs[link]
 	var users, evidence []string
 	var address netip.Addr
-	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+	d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 		if used, isOld := n.Facts.OldAddress(of.ID, link, name); isOld && view.IsActive(n) && !d.hasWrongName(n) {
 			users, address = append(users, n.Name), n.Facts.Resolved[name][0].Unmap()
 			evidence = append(evidence, fmt.Sprintf("corosync on %s is using %s", n.Name, used))
@@ -65,7 +65,7 @@ func (d *diagnosis) findStaleLookups() {
 	}
 
 	var suspects []*view.Node
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		hasNewHosts := view.IsActive(n) && n.Facts.Runtime.Err == nil && !s.Started.IsZero() && s.HostsTime.After(s.Started)
 		if hasNewHosts && len(d.findUnmetPeers(n)) > 0 {
 			suspects = append(suspects, n)

@@ -66,11 +66,11 @@ func howToFinishAddition(added, source *view.Node, stallsRing bool) howto.Remedy
 func findLaterEdit(v *view.View, source *view.Node) *view.Node {
 	own := source.Facts
 	for _, n := range v.NodesIn(view.Member, view.Apart) {
-		if !n.IsRead() || n.Facts.Signs == nil || own.Signs == nil || view.FileID(n.Facts) == view.FileID(own) {
+		if !n.IsRead() || n.Facts.Symptoms == nil || own.Symptoms == nil || view.FileID(n.Facts) == view.FileID(own) {
 			continue
 		}
 		hasSameVersion := n.Facts.Conf.File != nil && n.Facts.Conf.File.ConfigVersion() == own.Conf.File.ConfigVersion()
-		if hasSameVersion && n.Facts.Signs.ConfTime.After(own.Signs.ConfTime) {
+		if hasSameVersion && n.Facts.Symptoms.ConfTime.After(own.Symptoms.ConfTime) {
 			return n
 		}
 	}
@@ -104,15 +104,15 @@ func (d *diagnosis) findStuckNodes() {
 
 // isSettled reports whether a node has had its membership for so long that all others must have noticed.
 func isSettled(f *node.Facts) bool {
-	if f.Signs == nil {
+	if f.Symptoms == nil {
 		return false
 	}
-	for _, line := range slices.Backward(f.Signs.Log) {
+	for _, line := range slices.Backward(f.Symptoms.Log) {
 		if strings.Contains(line.Text, " Members[") {
 			return f.Clock.Sub(line.At) > view.JoinTime+f.Runtime.MoreTime()
 		}
 	}
-	return len(f.Signs.Log) > 0 // other lines have pushed it out
+	return len(f.Symptoms.Log) > 0 // other lines have pushed it out
 }
 
 // ifStopHangs continues the sentence of a step that stops nodes. It returns "" if their stop will not hang.
@@ -131,8 +131,8 @@ func planKill(names []string, v *view.View) *node.Plan {
 	p.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	p.Steps = []node.Step{{
 		ID: "kill", What: "kill the cluster services on " + problem.AndList(names), Class: node.ClassStop,
-		Do:     node.ActOn(names, op.KillCorosync()),
-		Stands: "the killed services are not started again",
+		Do:          node.ActOn(names, op.KillCorosync()),
+		CommitPoint: "the killed services are not started again",
 	}}
 	return p
 }

@@ -12,7 +12,7 @@ import (
 // findUpdateRisks finds what a package update would break.
 func (d *diagnosis) findUpdateRisks() {
 	d.findRefusedByNextCorosync()
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if s.AutoUpdater != "" {
 			d.add(rankRisk, problem.CodeAutoUpdates, n, d.howToExempt(s.AutoUpdater),
 				"%s may restart corosync at any time, possibly on several nodes at once", s.AutoUpdater).asWarning()

@@ -27,7 +27,7 @@ func (d *diagnosis) findPacemakerFaults() {
 
 // findUnreadableCIBs finds a CIB that Pacemaker may not open, for example because root has restored it from a backup.
 func (d *diagnosis) findUnreadableCIBs() {
-	d.eachExamined(func(n *view.Node, s *node.Signs) {
+	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		if len(s.ForeignCIBFiles) == 0 || !n.Facts.CIB {
 			return
 		}
@@ -59,7 +59,7 @@ func (d *diagnosis) findDrainedNodes() {
 	if on == nil || d.hasCode(problem.CodeRunning) {
 		return
 	}
-	d.eachExamined(func(n *view.Node, _ *node.Signs) {
+	d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 		if !n.Facts.IsDrained || n.Facts.IsDrainedByHand || !on.Facts.Pacemaker.Member(n.Conf.ID).Standby { // an admin may have ended it by hand
 			return
 		}

@@ -224,8 +224,8 @@ func allConfs(f Findings) []string {
 	texts := map[string]bool{string(f.View.Conf.Bytes()): true}
 	for _, facts := range f.View.ReachedFacts() {
 		texts[string(facts.Conf.Bytes)] = true
-		if facts.Signs != nil {
-			for _, kept := range facts.Signs.Kept {
+		if facts.Symptoms != nil {
+			for _, kept := range facts.Symptoms.Kept {
 				texts[string(kept)] = true
 			}
 		}

@@ -49,7 +49,7 @@ func TestNoKeyIsInTheReport(t *testing.T) {
 	key := func(which string) string { return strings.Repeat("K"+which, 12) }
 	f := findingsOf("\tkey: "+key("now")+"\n\t# before March the key: "+key("comment")+"\n", "alpha", "beta")
 	f.View.Nodes[1].Facts.Conf = node.ParseConf(node.Section{Out: []byte("totem {\n\tkey " + key("typo") + "\n")})
-	f.View.Nodes[1].Facts.Signs = &node.Signs{Kept: [][]byte{[]byte("totem {\n\tkey: " + key("old") + "\n}\n")}}
+	f.View.Nodes[1].Facts.Symptoms = &node.Symptoms{Kept: [][]byte{[]byte("totem {\n\tkey: " + key("old") + "\n}\n")}}
 	addIncident(f, time.Hour, events.Config, "beta", "cannot parse '"+key("typo")+"'", "it was "+key("old")+", then "+key("now"))
 	addOperation(f, "root", "alpha", "clusterctl conf set --restart totem.key "+key("argument"))
 	for _, anonymize := range []bool{false, true} {

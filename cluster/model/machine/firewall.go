@@ -143,8 +143,8 @@ func BlocksBetween(conf corosyncconf.Config, link int, n *view.Node, peers []*vi
 		e := Endpoint{Name: of.Name}
 		e.Address, _ = view.ResolveOn(n.Facts, of.Conf.Addrs[link])
 		switch f := of.Facts; {
-		case f != nil && f.Signs != nil:
-			e.Interfaces, e.Filters = f.Signs.Interfaces, f.Signs.Filter
+		case f != nil && f.Symptoms != nil:
+			e.Interfaces, e.Filters = f.Symptoms.Interfaces, f.Symptoms.Filter
 		case f != nil:
 			e.Filters = f.Filter
 		}

@@ -214,8 +214,8 @@ func (v *View) linksUpAfter(p *node.Plan) []int {
 		links = v.ConnectedLinks(v.RunningMembers(nil))
 	}
 	for _, s := range p.Steps {
-		if s.Do.Want != nil {
-			links = append(links, s.Do.Want.Links...)
+		if s.Do.Postcondition != nil {
+			links = append(links, s.Do.Postcondition.Links...)
 		}
 	}
 	return links
@@ -256,10 +256,10 @@ func WithOpenFirewalls(v *View, names []string) *View {
 
 		f := *n.Facts
 		f.Filter = nil
-		if f.Signs != nil {
-			signs := *f.Signs
-			signs.Filter = nil
-			f.Signs = &signs
+		if f.Symptoms != nil {
+			symptoms := *f.Symptoms
+			symptoms.Filter = nil
+			f.Symptoms = &symptoms
 		}
 		after.Nodes[i].Facts = &f
 	}

@@ -289,10 +289,10 @@ func (v *View) newestVersion() uint64 {
 			see(f.Conf.File)
 			continue
 		}
-		if f.Signs == nil {
+		if f.Symptoms == nil {
 			continue
 		}
-		for _, text := range f.Signs.Kept {
+		for _, text := range f.Symptoms.Kept {
 			kept, _ := corosyncconf.Parse(node.ConfPath, text)
 			see(kept)
 		}

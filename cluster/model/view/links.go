@@ -42,7 +42,7 @@ func (v *View) ConnectedLinks(members []node.Member) []int {
 	for _, link := range MonitoredLinks(v.EffectiveConfig()) {
 		if !slices.ContainsFunc(members, func(m node.Member) bool {
 			n := v.Nodes[v.FindNode(m.Name)]
-			return node.Want{Members: members, Links: []int{link}}.MissingLinks(m, n.Facts.Runtime) != ""
+			return node.Postcondition{Members: members, Links: []int{link}}.MissingLinks(m, n.Facts.Runtime) != ""
 		}) {
 			links = append(links, link)
 		}

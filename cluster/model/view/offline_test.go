@@ -91,7 +91,7 @@ func TestDoctorBlamesOnlyTheOldFileOfAnOutdatedHalf(t *testing.T) {
 	w.Settle()
 	w.Machine("n2").SetFile(node.KeyPath, "the key from before the change")
 	v := w.ExaminedView(t)
-	v.Nodes[1].Facts.Signs.Device = &node.DeviceMember{Reached: true}
+	v.Nodes[1].Facts.Symptoms.Device = &node.DeviceMember{Reached: true}
 	if causes := clustertest.Diagnose(v); len(causes) != 1 || causes[0].Code != problem.CodeBehind || causes[0].Node != "n2" {
 		t.Errorf("doctor:\n%s", clustertest.Describe(causes))
 	}

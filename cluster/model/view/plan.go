@@ -25,7 +25,7 @@ func (v *View) NewPlan() *node.Plan {
 			facts = append(facts, n.Facts)
 		}
 	}
-	p.RelyOn(facts...)
+	p.RecordPreconditions(facts...)
 	return p
 }
 
@@ -139,7 +139,7 @@ func InTurn(number, nodes int, steps ...node.Step) []node.Step {
 // not undo them. reached says what is achieved by then.
 func ThenCommit(reached string, steps ...node.Step) []node.Step {
 	if len(steps) > 0 {
-		steps[len(steps)-1].Stands = reached
+		steps[len(steps)-1].CommitPoint = reached
 	}
 	return steps
 }

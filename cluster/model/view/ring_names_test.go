@@ -34,9 +34,9 @@ func TestANameThatHasMovedGivesWayToTheAddressInUse(t *testing.T) {
 			if got := clustertest.Reloaded(p); !slices.Equal(got, tt.want) {
 				t.Errorf("the reloads have %q, want %q", got, tt.want)
 			}
-			stands := slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Stands != "" })
-			if stands != (tt.want[0] == used) {
-				t.Errorf("something stands: %v", stands)
+			hasCommitPoint := slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.CommitPoint != "" })
+			if hasCommitPoint != (tt.want[0] == used) {
+				t.Errorf("the plan has a commit point: %v", hasCommitPoint)
 			}
 		})
 	}

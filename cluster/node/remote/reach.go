@@ -8,36 +8,36 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// knocker is a connection to a node that can send test packets.
-type knocker interface {
-	SendKnocks(ctx context.Context, knocks []node.Knock) (map[string]string, error)
+// packetSender is a connection to a node that can send test packets.
+type packetSender interface {
+	SendTestPackets(ctx context.Context, packets []node.TestPacket) (map[string]string, error)
 }
 
 // IsCutOff reports whether it is certain that no packet of corosync passes from one node to another, on any link.
 // The test needs the ports of the second node, so corosync must be stopped there. from may be nil.
 func IsCutOff(ctx context.Context, conf corosyncconf.Config, from node.Node, to node.ID) bool {
-	sender, canKnock := from.(knocker)
+	sender, canSend := from.(packetSender)
 	i := slices.IndexFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.ID == to })
-	if !canKnock || i < 0 {
+	if !canSend || i < 0 {
 		return false
 	}
 
-	var knocks []node.Knock
+	var packets []node.TestPacket
 	unusedPort := 0
 	for _, link := range conf.Links() {
 		unusedPort = max(unusedPort, node.LinkPort(conf, link)+1)
 	}
 	for link, address := range conf.Nodes[i].Addrs {
-		knocks = append(knocks, node.Knock{
+		packets = append(packets, node.TestPacket{
 			Link: link, From: from.Name(), To: conf.Nodes[i].Label(), Address: address, Port: node.LinkPort(conf, link), OtherPort: unusedPort,
 		})
 	}
 
-	answers, err := sender.SendKnocks(ctx, knocks)
-	for _, k := range knocks {
-		if answer := answers[k.AnswerKey()]; answer == "there" || answer == "silent" || answer == "" {
+	answers, err := sender.SendTestPackets(ctx, packets)
+	for _, packet := range packets {
+		if answer := answers[packet.AnswerKey()]; answer == "there" || answer == "silent" || answer == "" {
 			return false
 		}
 	}
-	return err == nil && len(knocks) > 0
+	return err == nil && len(packets) > 0
 }

@@ -18,8 +18,8 @@ func TestParsedTextsKeepTheirWords(t *testing.T) {
 		{"ceph.sh", `echo "ceph $*`, "ceph.question.ask"},
 		{"startable.sh", `echo "exit status ${PIPESTATUS[0]}"`, "node.restart.checkTest"},
 		{"startable.sh", "echo untested", "node.restart.askNode"},
-		{"knock.sh", `echo "$1 no firewall"`, "node.knockFrom"},
-		{"knock.sh", `echo "$key no port"`, "cluster/node/knock.go"},
+		{"test_packets.sh", `echo "$1 no firewall"`, "node.sendFrom"},
+		{"test_packets.sh", `echo "$key no port"`, "cluster/node/test_packets.go"},
 	} {
 		if !strings.Contains(script.Named(tt.file), tt.text) {
 			t.Errorf("%s lacks %q, which %s relies on", tt.file, tt.text, tt.reader)

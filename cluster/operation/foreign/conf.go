@@ -27,7 +27,7 @@ func (r Rest) rollsOutConf() bool {
 		return slices.ContainsFunc(s.Undo, givesConf)
 	})
 	return hasRollout && slices.ContainsFunc(r.acts(r.Plan), func(a *node.Act) bool {
-		awaitsVersion := !r.Undoes && a.Want != nil && a.Want.Version > 0
+		awaitsVersion := !r.Undoes && a.Postcondition != nil && a.Postcondition.Version > 0
 		return givesConf(*a) || awaitsVersion
 	})
 }
@@ -337,30 +337,30 @@ func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift ui
 	}
 
 	act.Ops = ops
-	act.Want = c.shiftedWant(act, hashes, shift)
+	act.Postcondition = c.shiftedPostcondition(act, hashes, shift)
 	act.Conf = cmp.Or(hashes[act.Conf], act.Conf)
 	return act
 }
 
-// shiftedWant returns the Want of an act, adapted to the new versions.
-func (c *reconciling) shiftedWant(act node.Act, hashes map[string]string, shift uint64) *node.Want {
-	if act.Want == nil || act.Want.Version == 0 {
-		return act.Want
+// shiftedPostcondition returns the Postcondition of an act, adapted to the new versions.
+func (c *reconciling) shiftedPostcondition(act node.Act, hashes map[string]string, shift uint64) *node.Postcondition {
+	if act.Postcondition == nil || act.Postcondition.Version == 0 {
+		return act.Postcondition
 	}
 
 	// A rollback accepts higher versions, and an earlier one may have installed the file that a start
 	// waits for. So only its reloads wait for the new version.
 	if c.Undoes && act.Conf == "" {
-		return act.Want
+		return act.Postcondition
 	}
 
-	want := *act.Want
-	if c.Undoes || c.isPlannedVersion(want.Version, hashes) {
-		want.Version += shift
+	post := *act.Postcondition
+	if c.Undoes || c.isPlannedVersion(post.Version, hashes) {
+		post.Version += shift
 	} else { // it waits for the old file, to which someone else has given a new version
-		want.Later = true
+		post.Later = true
 	}
-	return &want
+	return &post
 }
 
 // isPlannedVersion reports whether a config_version is that of a planned file which gets a new one.
@@ -417,12 +417,12 @@ func (c *reconciling) planCatchUp(hashes map[string]string, shift uint64) {
 // Repeating their start would not give them its new version. has lists the planned file of each node.
 func (c *reconciling) reloadAfterStart(has map[string]string) (reload node.Act, isNeeded bool) {
 	for _, s := range c.Plan.Steps[:c.Last+1] {
-		want := s.Do.Want
-		if !s.Do.HasOp(op.KindStartUnit) || want == nil || len(want.Members) == 0 {
+		post := s.Do.Postcondition
+		if !s.Do.HasOp(op.KindStartUnit) || post == nil || len(post.Members) == 0 {
 			continue
 		}
 
-		names := node.MemberNames(want.Members)
+		names := node.MemberNames(post.Members)
 		conf := has[names[0]]
 		isBehind := func(name string) bool {
 			f := c.facts[name]
@@ -432,7 +432,7 @@ func (c *reconciling) reloadAfterStart(has map[string]string) (reload node.Act, 
 			return f.SeenState().Version != versionOf(c.files[name][node.ConfPath].Now.Text)
 		}
 
-		awaitsConf := want.Version > 0 && want.Version == versionOf(c.Plan.Blobs[conf])
+		awaitsConf := post.Version > 0 && post.Version == versionOf(c.Plan.Blobs[conf])
 		if awaitsConf && !slices.ContainsFunc(names, isBehind) {
 			return node.Act{Nodes: names, One: true, Ops: []node.Op{op.ReloadConf()}, Conf: conf}, true
 		}

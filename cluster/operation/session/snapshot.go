@@ -218,11 +218,11 @@ func (s Snapshot) BestPartition(members []node.Member) (name string, best quorum
 // MissingLink returns the first member that is not connected to all others on a link, and
 // why, or "".
 func (s Snapshot) MissingLink(link int, members []node.Member) string {
-	want := node.Want{Members: members, Links: []int{link}}
+	post := node.Postcondition{Members: members, Links: []int{link}}
 	for _, m := range members {
 		missing := "corosync is not responding"
 		if rt := s[m.Name].Runtime; rt != nil && rt.Err == nil {
-			missing = want.MissingLinks(m, rt)
+			missing = post.MissingLinks(m, rt)
 		}
 		if missing != "" {
 			return m.Name + ": " + missing

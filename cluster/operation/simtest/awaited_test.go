@@ -46,8 +46,8 @@ func TestAWaitAndItsTimeoutNameTheMissingMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, p, x := createIn(t)
 		for _, s := range p.Steps {
-			if s.Do.Want != nil {
-				s.Do.Want.Deadline = 33 * time.Second
+			if s.Do.Postcondition != nil {
+				s.Do.Postcondition.Deadline = 33 * time.Second
 			}
 		}
 		report, nodes := &waitingLines{}, w.Nodes()

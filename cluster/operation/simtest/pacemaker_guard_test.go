@@ -37,7 +37,7 @@ func planOf(w *clustertest.World, steps ...node.Step) *node.Plan {
 	for _, f := range facts {
 		p.Nodes = append(p.Nodes, node.PlanNode{Name: f.Node, Addresses: []string{f.Node}})
 	}
-	p.RelyOn(facts...)
+	p.RecordPreconditions(facts...)
 	return p
 }
 

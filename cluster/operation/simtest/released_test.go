@@ -84,7 +84,7 @@ func TestAReleasedDelnodeIsNotRolledBackOncePacemakerForgetsTheNode(t *testing.T
 	if first, _ := plan.FirstToUndo(forget - 1); first != 0 {
 		t.Errorf("before that, the rollback ends at step %d", first)
 	}
-	if first, stood := plan.FirstToUndo(forget); first <= forget || stood == "" {
-		t.Errorf("the rollback ends at step %d, and keeps %q", first, stood)
+	if first, commitPoint := plan.FirstToUndo(forget); first <= forget || commitPoint == "" {
+		t.Errorf("the rollback ends at step %d, and keeps %q", first, commitPoint)
 	}
 }

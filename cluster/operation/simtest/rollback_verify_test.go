@@ -219,8 +219,8 @@ func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 	nodes["n3"] = muteNode{nodes["n3"]}
 	for _, s := range p.Steps {
 		for _, act := range s.Undo {
-			if act.Want != nil {
-				act.Want.Deadline = time.Millisecond
+			if act.Postcondition != nil {
+				act.Postcondition.Deadline = time.Millisecond
 			}
 		}
 	}

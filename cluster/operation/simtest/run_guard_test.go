@@ -50,13 +50,13 @@ func TestAGuardRefusesAnActThatIsUnsafeByNow(t *testing.T) {
 		},
 		{
 			name:    "a stop while a member is silent, but still counted",
-			act:     node.Act{Leave: []node.ID{1}, Want: &node.Want{Members: members[1:], Quorate: true, Deadline: time.Second}},
+			act:     node.Act{Leave: []node.ID{1}, Postcondition: &node.Postcondition{Members: members[1:], Quorate: true, Deadline: time.Second}},
 			midway:  func(w *clustertest.World) { w.Machine("n3").Deaf = true },
 			refusal: "stopping corosync now would cause a loss of quorum",
 		},
 		{
 			name:    "the removal of a link while the other one is down",
-			act:     node.Act{Carry: []int{1}, Want: &node.Want{Members: members, Deadline: time.Second}},
+			act:     node.Act{Carry: []int{1}, Postcondition: &node.Postcondition{Members: members, Deadline: time.Second}},
 			midway:  func(w *clustertest.World) { w.Machine("n3").Plug(false, 1); w.Settle() },
 			refusal: "no other link currently connects all members",
 		},
@@ -109,14 +109,14 @@ func TestARollingRunAsksAgainBeforeEachNode(t *testing.T) {
 	var steps []node.Step
 	for _, name := range all3 {
 		step := idleStep("turn-"+name, name)
-		step.Asks = &risk.Stop{Purpose: risk.Restart, Nodes: []string{name}}
+		step.StopToRecheck = &risk.Stop{Purpose: risk.Restart, Nodes: []string{name}}
 		steps = append(steps, step)
 	}
 
 	var asked []string
 	x := w.Executor()
 	x.Recheck = func(_ context.Context, _ *node.Plan, s node.Step, _ map[string]node.Node) error {
-		asked = append(asked, s.Asks.Nodes...)
+		asked = append(asked, s.StopToRecheck.Nodes...)
 		return nil
 	}
 	nodes := w.Nodes()
@@ -158,7 +158,7 @@ func TestAnUndoNeedsTheOnlyJournalThatCanShowACommitPoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		commit := idleStep("commit", "n1")
-		commit.Stands = "the change is final"
+		commit.CommitPoint = "the change is final"
 		clustertest.KillAtStep(t, w, planOf(w, commit, idleStep("last", "n3")), "n3", "last")
 
 		w.Machine("n3").Deaf = true

@@ -33,8 +33,8 @@ func createIn(t *testing.T) (*clustertest.World, *node.Plan, *operation.Executor
 	w.Settle()
 	p := clustertest.PlanOf(t, clustertest.Request("n1", "n2", "n3"), w.Facts())
 	for _, s := range p.Steps { // nothing in memory takes as long as a membership
-		if s.Do.Want != nil {
-			s.Do.Want.Deadline = 200 * time.Millisecond
+		if s.Do.Postcondition != nil {
+			s.Do.Postcondition.Deadline = 200 * time.Millisecond
 		}
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {

@@ -197,7 +197,7 @@ func (n stageNode) SimulatePacemaker(context.Context, []crm.Phase) ([]*crm.State
 
 func (n stageNode) Name() string                                             { return n.name }
 func (n stageNode) Address() string                                          { return n.name }
-func (n stageNode) Relied(ctx context.Context) (*node.Facts, error)          { return n.Facts(ctx, nil) }
+func (n stageNode) Preconditions(ctx context.Context) (*node.Facts, error)   { return n.Facts(ctx, nil) }
 func (n stageNode) Blobs(context.Context, string) (map[string][]byte, error) { return nil, nil }
 func (n stageNode) Lock(context.Context, node.Holder) error                  { return nil }
 func (n stageNode) End(context.Context, string, node.Phase) error            { return nil }
@@ -310,7 +310,7 @@ func TestDrainsWithEveryFailureAndObjection(t *testing.T) {
 		stepOn("n2", op.RunGuests(guests)),
 		stepOn("n1", op.InstallUpdates(op.Update{})),
 	}
-	steps[len(steps)-1].Asks = &risk.Stop{Nodes: []string{"n1"}}
+	steps[len(steps)-1].StopToRecheck = &risk.Stop{Nodes: []string{"n1"}}
 
 	answers := tally.New(t)
 	moved := guestScenes()[0]

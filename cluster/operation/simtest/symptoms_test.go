@@ -110,7 +110,7 @@ func (n illNode) Runtime(ctx context.Context) (*node.Runtime, error) {
 	return n.distort(r), err
 }
 
-func (n illNode) Relied(ctx context.Context) (*node.Facts, error) { return n.Facts(ctx, nil) }
+func (n illNode) Preconditions(ctx context.Context) (*node.Facts, error) { return n.Facts(ctx, nil) }
 
 func (n illNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {
 	f, err := n.Node.Facts(ctx, names)
@@ -185,14 +185,14 @@ func (ill *illness) strike(t *testing.T, w *clustertest.World, command sim.Comma
 		p.Command, ill.step = "clusterctl change", p.Steps[number%len(p.Steps)].ID
 		for _, step := range p.Steps {
 			for _, act := range slices.Concat(step.Undo, []node.Act{step.Do}) {
-				if act.Want != nil {
-					act.Want.Deadline = 8 * time.Second
+				if act.Postcondition != nil {
+					act.Postcondition.Deadline = 8 * time.Second
 				}
 			}
 		}
 
 		err := ill.listen(func() error { return x.Run(ctx, p, nodes) })
-		if undone, ok := errors.AsType[*operation.UndoneError](err); ok && ill.isDamage && undone.Stood == "" {
+		if undone, ok := errors.AsType[*operation.UndoneError](err); ok && ill.isDamage && undone.CommitPoint == "" {
 			t.Errorf("%s at step %s: reported as rolled back", ill.listener.name, ill.step)
 		}
 		return err

@@ -41,8 +41,8 @@ func TestMembersWithALongTokenAreWaitedForLonger(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w, p, x := createIn(t)
 				for i := range p.Steps {
-					if want := p.Steps[i].Do.Want; want != nil {
-						want.Deadline = time.Nanosecond
+					if post := p.Steps[i].Do.Postcondition; post != nil {
+						post.Deadline = time.Nanosecond
 					}
 				}
 				nodes := w.Nodes()

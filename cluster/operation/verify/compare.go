@@ -345,7 +345,7 @@ func (c *Comparison) compareLinks(name string, was, is *node.Baseline, members [
 }
 
 func (c *Comparison) compareVotes(name string, was, is node.Seen) {
-	needsQuorum := was.Quorate && (c.committedWant == nil || c.committedWant.Quorate)
+	needsQuorum := was.Quorate && (c.committedPostcondition == nil || c.committedPostcondition.Quorate)
 	if needsQuorum && !is.Quorate {
 		c.AddTransient(name, howto.Step("Bring the missing members back online. To list them, run", howto.Tool("status")),
 			"quorum was lost")

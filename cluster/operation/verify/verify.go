@@ -171,10 +171,10 @@ type Comparison struct {
 	found  []difference
 
 	// Committed changes are not differences.
-	HasCommitPoint bool
-	committedActs  []node.Act      // the acts up to the commit point, and then those of the rollback
-	committedWant  *node.Want      // the last state that a committed step has waited for
-	Departed       map[string]bool // the nodes that are not members in that state
+	HasCommitPoint         bool
+	committedActs          []node.Act          // the acts up to the commit point, and then those of the rollback
+	committedPostcondition *node.Postcondition // the last state that a committed step has waited for
+	Departed               map[string]bool     // the nodes that are not members in that state
 }
 
 // Compare compares the nodes, but not their workloads.
@@ -203,19 +203,19 @@ func (c *Comparison) noteCommitPoint() {
 		c.committedActs = append(c.committedActs, step.Do)
 
 		// A wait for the quorum device alone lists only the nodes on which it starts.
-		want := step.Do.Want
-		listsAllMembers := want != nil && (want.Quorate || !want.Device)
+		post := step.Do.Postcondition
+		listsAllMembers := post != nil && (post.Quorate || !post.Device)
 		if listsAllMembers {
-			c.committedWant = want
+			c.committedPostcondition = post
 		}
 	}
 	for _, step := range slices.Backward(c.Plan.Steps[first : c.Last+1]) {
 		c.committedActs = append(c.committedActs, step.Undo...)
 	}
 
-	if c.committedWant != nil {
+	if c.committedPostcondition != nil {
 		c.Departed = map[string]bool{}
-		for _, name := range lists.Without(c.Plan.NodeNames(), node.MemberNames(c.committedWant.Members)) {
+		for _, name := range lists.Without(c.Plan.NodeNames(), node.MemberNames(c.committedPostcondition.Members)) {
 			c.Departed[name] = true
 		}
 	}

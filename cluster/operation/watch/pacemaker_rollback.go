@@ -47,15 +47,15 @@ func (p *pacemaker) awaitSuccessor(ctx context.Context, act node.Act) error {
 		return nil
 	}
 	turn := slices.IndexFunc(plan.Steps, func(s node.Step) bool {
-		return s.Asks != nil && slices.Equal(s.Asks.Nodes, act.Nodes)
+		return s.StopToRecheck != nil && slices.Equal(s.StopToRecheck.Nodes, act.Nodes)
 	})
-	if turn < 0 || plan.Steps[turn].Asks.KeepsResources {
+	if turn < 0 || plan.Steps[turn].StopToRecheck.KeepsResources {
 		return nil
 	}
 
-	stop := *plan.Steps[turn].Asks
+	stop := *plan.Steps[turn].StopToRecheck
 	stop.Purpose = risk.StayOff
-	ps := problem.ProblemsOf(p.recheck(ctx, node.Step{Asks: &stop}))
+	ps := problem.ProblemsOf(p.recheck(ctx, node.Step{StopToRecheck: &stop}))
 	for i := range ps {
 		ps[i].SetHowTo(howto.Join(
 			howto.Step("Repair the other instances of the resource"),

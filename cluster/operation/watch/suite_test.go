@@ -124,14 +124,14 @@ func (m *machine) Begin(_ context.Context, e node.Entry, _ map[string][]byte, _,
 	return nil
 }
 
-func (m *machine) Name() string                                    { return "n1" }
-func (m *machine) Address() string                                 { return "n1" }
-func (m *machine) Relied(ctx context.Context) (*node.Facts, error) { return m.Facts(ctx, nil) }
-func (m *machine) Runtime(context.Context) (*node.Runtime, error)  { return nil, nil }
-func (m *machine) Lock(context.Context, node.Holder) error         { return nil }
-func (m *machine) End(context.Context, string, node.Phase) error   { return nil }
-func (m *machine) Retire(context.Context, string) error            { return nil }
-func (m *machine) Close() error                                    { return nil }
+func (m *machine) Name() string                                           { return "n1" }
+func (m *machine) Address() string                                        { return "n1" }
+func (m *machine) Preconditions(ctx context.Context) (*node.Facts, error) { return m.Facts(ctx, nil) }
+func (m *machine) Runtime(context.Context) (*node.Runtime, error)         { return nil, nil }
+func (m *machine) Lock(context.Context, node.Holder) error                { return nil }
+func (m *machine) End(context.Context, string, node.Phase) error          { return nil }
+func (m *machine) Retire(context.Context, string) error                   { return nil }
+func (m *machine) Close() error                                           { return nil }
 
 // takeOut runs the plan, with more steps at its end.
 func (m *machine) takeOut(ctx context.Context, more ...node.Step) error {

@@ -14,20 +14,20 @@ import (
 	"clusterctl/internal/poll"
 )
 
-// The steps of a rolling run ask for the verdict again (Step.Asks), and its last step compares the work (Step.Compares).
+// The steps of a rolling run ask for the verdict again (Step.StopToRecheck), and its last step compares the work (Step.Compares).
 
 // recheckStop asks again whether the nodes of a step may go out of service. A run asks once in each
 // turn: at its first step, or at the one where it is resumed. It also asks before a power-off, whose
 // script checks nothing.
 func (w *Watch) recheckStop(ctx context.Context, step node.Step) error {
-	if step.Asks == nil {
+	if step.StopToRecheck == nil {
 		return nil
 	}
-	isSameTurn := slices.Equal(step.Asks.Nodes, w.askedAbout)
+	isSameTurn := slices.Equal(step.StopToRecheck.Nodes, w.rechecked)
 	if isSameTurn && !step.Do.HasOp(op.KindPowerOff) {
 		return nil
 	}
-	w.askedAbout = step.Asks.Nodes
+	w.rechecked = step.StopToRecheck.Nodes
 
 	// A reboot that has begun may be over by now, and an update must be finished. Their scripts check
 	// that the node is still drained.
@@ -60,7 +60,7 @@ func (w *Watch) recheck(ctx context.Context, step node.Step) error {
 
 		lagging, isLagging := errors.AsType[*risk.NoSuccessorError](err)
 		switch {
-		case isLagging && waited >= cmp.Or(step.Asks.PromoteTimeout, risk.DefaultPromoteTimeout):
+		case isLagging && waited >= cmp.Or(step.StopToRecheck.PromoteTimeout, risk.DefaultPromoteTimeout):
 			return lagging.Err
 		case isLagging:
 			graceBegan = time.Now()

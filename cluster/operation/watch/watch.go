@@ -48,10 +48,10 @@ type Watch struct {
 	workloads []workload
 	manager   manager // the workload that moves services in this cluster
 
-	askedAbout []string   // the nodes of the turn for which this run has called judge
-	move       *move      // the latest one
-	recovery   *recovery  // nil until a step fails, or op undo begins
-	undoMu     sync.Mutex // several nodes may fail an undo act at once
+	rechecked []string   // the nodes of the turn for which this run has called judge
+	move      *move      // the latest one
+	recovery  *recovery  // nil until a step fails, or op undo begins
+	undoMu    sync.Mutex // several nodes may fail an undo act at once
 }
 
 // New returns the Watch of a run. sendStep must check that a step costs no quorum, and pass it through [Watch.Send].

@@ -78,14 +78,14 @@ func largeRollingRestart(first int) *node.Plan {
 
 // addExpectations makes a plan as large as a real one: it records every node, and each step waits for all of them.
 func addExpectations(p *node.Plan, nodes []quorumcheck.Node) {
-	want := &node.Want{Quorate: true}
+	post := &node.Postcondition{Quorate: true}
 	p.Seen = map[string]node.Seen{}
 	for _, n := range nodes {
-		want.Members = append(want.Members, node.Member{Name: n.Name, ID: n.ID})
+		post.Members = append(post.Members, node.Member{Name: n.Name, ID: n.ID})
 		p.Seen[n.Name] = node.Seen{Active: !n.IsStopped, Baseline: &node.Baseline{IsInCluster: true}}
 	}
 	for i := range p.Steps {
-		p.Steps[i].Do.Want = want
+		p.Steps[i].Do.Postcondition = post
 	}
 }
 

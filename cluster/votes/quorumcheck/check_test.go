@@ -168,7 +168,7 @@ func TestWhoLosesQuorum(t *testing.T) {
 
 func TestWhoGainsQuorum(t *testing.T) {
 	meets := func(act node.Act, members ...node.Member) node.Act {
-		act.Want = &node.Want{Members: members}
+		act.Postcondition = &node.Postcondition{Members: members}
 		return act
 	}
 	testWitnesses(t, quorumcheck.GainsQuorum, []witnessCase{
@@ -207,7 +207,7 @@ func TestWhatCorosyncRefuses(t *testing.T) {
 
 func TestAWitnessNamesItsStepAndItsVotes(t *testing.T) {
 	guarded := stop("n2")
-	guarded.Leave, guarded.Want = []node.ID{2}, &node.Want{Quorate: true}
+	guarded.Leave, guarded.Postcondition = []node.ID{2}, &node.Postcondition{Quorate: true}
 	for name, c := range map[string]struct {
 		act       node.Act
 		isGuarded bool

@@ -128,7 +128,7 @@ func TestNodesWithoutIDsAreToldApart(t *testing.T) {
 }
 
 func TestAnActCanNameANewNode(t *testing.T) {
-	waits := node.Act{Want: &node.Want{Members: []node.Member{{Name: "n1", ID: 1}, {Name: "new", ID: 3}}}}
+	waits := node.Act{Postcondition: &node.Postcondition{Members: []node.Member{{Name: "n1", ID: 1}, {Name: "new", ID: 3}}}}
 	played := acts{waits, put("new", "1 1 1"), start("new")}
 
 	cluster := observe(t, "1 1", "n1 n2")

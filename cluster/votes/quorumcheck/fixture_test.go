@@ -138,7 +138,7 @@ func step(id string, do node.Act, undo ...node.Act) node.Step {
 }
 
 func commitPoint(s node.Step) node.Step {
-	s.Stands = "the change is complete"
+	s.CommitPoint = "the change is complete"
 	return s
 }
 

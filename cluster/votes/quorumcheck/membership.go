@@ -81,7 +81,7 @@ func (pl *player) meantPartition(s votequorum.State, act node.Act) []node.ID {
 
 	for _, members := range partitions {
 		isMember := func(m node.Member) bool { return slices.Contains(members, m.ID) }
-		if act.Want != nil && slices.ContainsFunc(act.Want.Members, isMember) {
+		if act.Postcondition != nil && slices.ContainsFunc(act.Postcondition.Members, isMember) {
 			return members
 		}
 	}

@@ -34,8 +34,8 @@ func (c *Cluster) newPlayer(p *node.Plan) *player {
 
 // playAct returns the states after an act. Its nodes work in parallel, so each Op is played on all of them before the next.
 func (pl *player) playAct(states []votequorum.State, act node.Act) []votequorum.State {
-	if act.Want != nil && pl.at.Assumes == Certain { // that world comes first, and the others share its names
-		for _, m := range act.Want.Members {
+	if act.Postcondition != nil && pl.at.Assumes == Certain { // that world comes first, and the others share its names
+		for _, m := range act.Postcondition.Members {
 			if pl.ids[m.Name] == 0 {
 				pl.addName(m.Name, m.ID)
 			}

@@ -20,10 +20,10 @@ import (
 // vote, and each node counts only what its own daemon says. systemd stops it with corosync, but does not start it.
 const QdeviceUnit = "corosync-qdevice"
 
-// WantDevice is the state in which the quorum device votes on nodes. If it may stay silent,
+// DeviceVotesOn is the state in which the quorum device votes on nodes. If it may stay silent,
 // that is only a warning.
-func WantDevice(nodes []node.Member, mayBeSilent bool) *node.Want {
-	return &node.Want{Members: nodes, Device: true, Soft: mayBeSilent, Deadline: DeviceTime}
+func DeviceVotesOn(nodes []node.Member, mayBeSilent bool) *node.Postcondition {
+	return &node.Postcondition{Members: nodes, Device: true, Soft: mayBeSilent, Deadline: DeviceTime}
 }
 
 // certifyNewNodes gives new nodes their certificates.
@@ -47,7 +47,7 @@ func startDeviceOnNewNodes(j *view.Joining, nodes []string, id string) []node.St
 	start.Do.Ops = append(start.Do.Ops, j.BootOp(QdeviceUnit))
 	start.Undo = []node.Act{pve.LeaveIfVacantAct(j, nodes, op.ResetUnit(QdeviceUnit))}
 	added := lists.Filter(j.Added, func(m node.Member) bool { return slices.Contains(nodes, m.Name) })
-	start.Do.Want = WantDevice(added, !j.Members.HasDeviceVotes())
+	start.Do.Postcondition = DeviceVotesOn(added, !j.Members.HasDeviceVotes())
 	return []node.Step{start}
 }
 

@@ -112,11 +112,11 @@ func startsOn(p *node.Plan, name string) bool {
 // plannedID returns the id with which a plan expects a node to join, or 0.
 func plannedID(p *node.Plan, name string) node.ID {
 	for _, s := range p.Steps {
-		if s.Do.Want == nil {
+		if s.Do.Postcondition == nil {
 			continue
 		}
-		if i := slices.IndexFunc(s.Do.Want.Members, func(m node.Member) bool { return m.Name == name }); i >= 0 {
-			return s.Do.Want.Members[i].ID
+		if i := slices.IndexFunc(s.Do.Postcondition.Members, func(m node.Member) bool { return m.Name == name }); i >= 0 {
+			return s.Do.Postcondition.Members[i].ID
 		}
 	}
 	return 0

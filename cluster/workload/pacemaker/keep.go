@@ -55,7 +55,7 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 		Do: set, Undo: []node.Act{maintain(false, rejoined)},
 	}
 	off := node.Step{
-		ID: "manage", What: "turn off maintenance mode", Class: node.ClassPrepare, Stands: "the nodes have been restarted",
+		ID: "manage", What: "turn off maintenance mode", Class: node.ClassPrepare, CommitPoint: "the nodes have been restarted",
 		Do:   maintain(false, rejoined),
 		Undo: []node.Act{maintain(true)}, // a rollback that restarts nodes needs the mode again
 	}

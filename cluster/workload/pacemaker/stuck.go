@@ -13,10 +13,10 @@ import (
 // keepsReforming reports whether a node has just formed the same membership again. It does so for as long as it hears a
 // node that it cannot join.
 func keepsReforming(f *node.Facts) bool {
-	if f.Signs == nil {
+	if f.Symptoms == nil {
 		return false
 	}
-	for _, line := range slices.Backward(f.Signs.Log) {
+	for _, line := range slices.Backward(f.Symptoms.Log) {
 		if _, changes, isFormed := strings.Cut(line.Text, "was formed. Members"); isFormed {
 			return strings.TrimSpace(changes) == "" && f.Clock.Sub(line.At) <= view.JoinTime+f.Runtime.MoreTime()
 		}

@@ -477,7 +477,7 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 			ID: "purge", What: fmt.Sprintf("purge %s from /etc/pve: %s (each file is backed up as .bak)",
 				problem.AndList(l.names), problem.AndList(l.purgeWords(false))), Class: node.ClassPrepare,
 			Do: node.Act{Nodes: on, Ops: files}, Undo: []node.Act{back},
-			Stands: "the files in /etc/pve no longer refer to " + problem.AndList(l.names),
+			CommitPoint: "the files in /etc/pve no longer refer to " + problem.AndList(l.names),
 		})
 	}
 	for i, o := range dirs {
@@ -485,7 +485,7 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 		steps = append(steps, node.Step{
 			ID:   fmt.Sprintf("purge-%d", i+1),
 			What: fmt.Sprintf("remove %s (cannot be undone; a copy is saved on %s in %s)", dir, l.on, PurgedDir), Class: node.ClassPrepare,
-			Do: node.ActOn(on, o), Stands: dir + " has been removed",
+			Do: node.ActOn(on, o), CommitPoint: dir + " has been removed",
 		})
 	}
 	return steps

@@ -152,7 +152,7 @@ func TestPoolTriesInTheBackground(t *testing.T) {
 
 // A node that is away is tried whenever someone looks; one that refuses the
 // login is not, or it would shut us out.
-func TestPoolDoesNotKnockForever(t *testing.T) {
+func TestPoolDoesNotRetryForever(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
 		err         error

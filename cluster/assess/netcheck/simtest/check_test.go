@@ -351,40 +351,40 @@ func scriptedAgent(takes time.Duration, bound, report string) (io.Reader, io.Wri
 	return out, in
 }
 
-// knockedNode is a Node that sends test packets. It notes them in sent, as
+// sendingNode is a Node that sends test packets. It notes them in sent, as
 // from-to:link:port. said has the answers by from-to:link; the others arrive.
-type knockedNode struct {
+type sendingNode struct {
 	node.Node
 	said map[string]string
 	mu   *sync.Mutex
 	sent *[]string
 }
 
-func (n knockedNode) SendKnocks(_ context.Context, ks []node.Knock) (map[string]string, error) {
+func (n sendingNode) SendTestPackets(_ context.Context, packets []node.TestPacket) (map[string]string, error) {
 	answers := map[string]string{}
-	for _, k := range ks {
-		path := fmt.Sprintf("%s-%s:%d", k.From, k.To, k.Link)
-		answers[k.AnswerKey()] = cmp.Or(n.said[path], "there")
+	for _, packet := range packets {
+		path := fmt.Sprintf("%s-%s:%d", packet.From, packet.To, packet.Link)
+		answers[packet.AnswerKey()] = cmp.Or(n.said[path], "there")
 		n.mu.Lock()
-		*n.sent = append(*n.sent, fmt.Sprintf("%s:%d", path, k.Port))
+		*n.sent = append(*n.sent, fmt.Sprintf("%s:%d", path, packet.Port))
 		n.mu.Unlock()
 	}
 	return answers, nil
 }
 
-// knockWith lets the nodes of a plan send their test packets.
-func knockWith(t *testing.T, p *node.Plan, facts []*node.Facts, said map[string]string) (sent []string, found problem.Problems) {
+// sendWith lets the nodes of a plan send their test packets.
+func sendWith(t *testing.T, p *node.Plan, facts []*node.Facts, said map[string]string) (sent []string, found problem.Problems) {
 	nodes, mu := map[string]node.Node{}, &sync.Mutex{}
 	for _, f := range facts {
-		nodes[f.Node] = knockedNode{said: said, mu: mu, sent: &sent}
+		nodes[f.Node] = sendingNode{said: said, mu: mu, sent: &sent}
 	}
-	found = p.Knock(t.Context(), nil, facts, nodes)
+	found = p.CheckConnectivity(t.Context(), nil, facts, nodes)
 	return sent, found
 }
 
 func TestACreateKnocksOnEveryPathItsCorosyncsWillUse(t *testing.T) {
 	p := clustertest.PlanOf(t, clustertest.Request("n1", "n2", "n3"), clustertest.ThreeMachines())
-	got, _ := knockWith(t, p, clustertest.ThreeMachines(), nil)
+	got, _ := sendWith(t, p, clustertest.ThreeMachines(), nil)
 	slices.Sort(got)
 	want := []string{"n1-n2:0:5405", "n1-n2:1:5406", "n1-n3:0:5405", "n1-n3:1:5406", "n2-n1:0:5405", "n2-n1:1:5406",
 		"n2-n3:0:5405", "n2-n3:1:5406", "n3-n1:0:5405", "n3-n1:1:5406", "n3-n2:0:5405", "n3-n2:1:5406"}
@@ -401,7 +401,7 @@ func TestAMemberIsKnockedAtBesideItsCorosync(t *testing.T) {
 		clustertest.Carrying(string(conf.Bytes()))(f)
 		f.Units["corosync"] = node.Unit{Loaded: true, Active: "active"}
 	}
-	sent, _ := knockWith(t, p, facts, nil)
+	sent, _ := sendWith(t, p, facts, nil)
 	for _, k := range sent {
 		toNew, members := strings.Contains(k, "-n3:"), strings.HasPrefix(k, "n1-n2") || strings.HasPrefix(k, "n2-n1")
 		if members || strings.HasSuffix(k, ":5412") == toNew {
@@ -429,7 +429,7 @@ func TestWhatKnockingTells(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			_, got := knockWith(t, clustertest.PlanOf(t, clustertest.Request("n1", "n2", "n3"), clustertest.ThreeMachines()), clustertest.ThreeMachines(), tt.said)
+			_, got := sendWith(t, clustertest.PlanOf(t, clustertest.Request("n1", "n2", "n3"), clustertest.ThreeMachines()), clustertest.ThreeMachines(), tt.said)
 			var texts []string
 			for _, p := range got {
 				texts = append(texts, fmt.Sprintf("%s %s: %s", p.Severity, p.Node, p.Message))
@@ -498,7 +498,7 @@ func TestEachCheckReportsADegradedBond(t *testing.T) {
 	if ps := check.Result().Findings; !ps.HasCode(problem.CodeBondDegraded, "n1") {
 		t.Errorf("check: %v", ps)
 	}
-	v.Nodes[0].Facts.Signs.BondFaults = node.FindBondFaults(map[string]node.Section{"bond:bond1": {Out: []byte(bond)}})
+	v.Nodes[0].Facts.Symptoms.BondFaults = node.FindBondFaults(map[string]node.Section{"bond:bond1": {Out: []byte(bond)}})
 	if causes := clustertest.Diagnose(v); len(causes) != 1 || causes[0].Code != problem.CodeBondDegraded || causes[0].Node != "n1" {
 		t.Errorf("doctor:\n%s", clustertest.Describe(causes))
 	}

@@ -23,7 +23,7 @@ import (
 func logged(lines ...string) func(*node.Facts) {
 	return func(f *node.Facts) {
 		for i, l := range lines {
-			f.Signs.Log = append(f.Signs.Log, node.LogLine{At: time.Unix(1e9+int64(i), 0), Text: l})
+			f.Symptoms.Log = append(f.Symptoms.Log, node.LogLine{At: time.Unix(1e9+int64(i), 0), Text: l})
 		}
 	}
 }
@@ -61,7 +61,7 @@ var faults = []fault{
 	{name: "a node that failed", plant: func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
 		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
 			f.Units["corosync"] = node.Unit{Loaded: true, Active: "failed", Enabled: true}
-			f.Signs.Result, f.Signs.Exit = "signal", "signal 9"
+			f.Symptoms.Result, f.Symptoms.Exit = "signal", "signal 9"
 			logged("Main process exited, code=killed, status=9/KILL")(f)
 		}}, code: problem.CodeCorosync, node: "n3", command: "clusterctl start n3", shows: "status=9/KILL"},
 	{name: "a masked unit", plant: func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
@@ -72,11 +72,11 @@ var faults = []fault{
 		f.Units["corosync"] = node.Unit{Loaded: true, Active: "active"}
 	}}, code: problem.CodeDisabled, node: "n2", command: "clusterctl enable n2"},
 	{name: "a process that was stopped", facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
-		f.Signs.Stopped = true
+		f.Symptoms.Stopped = true
 		f.Runtime = &node.Runtime{Err: errors.New("corosync-quorumtool -s: no answer")}
 	}}, code: problem.CodeHung, node: "n3", command: "ssh root@n3 systemctl kill --signal=CONT corosync"},
 	{name: "a process that exits during the check", facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
-		f.Signs.Exit = "exit code 8"
+		f.Symptoms.Exit = "exit code 8"
 		f.Runtime = &node.Runtime{Err: errors.New("corosync-quorumtool: Cannot initialize CMAP service")}
 	}}, code: problem.CodeCorosync, node: "n3", shows: "exited while"},
 	{name: "a disk that is full", facts: map[string]func(*node.Facts){"n2": func(f *node.Facts) { f.FreeKB["/var/lib"] = 12 }},
@@ -92,7 +92,7 @@ var faults = []fault{
 		w.Machine("n3").Stop("corosync")
 		clustertest.Replacing(w, "nodelist {", "nodelist\n{", "n3")
 	}, facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
-		f.Signs.Test = []string{"parser error: /etc/corosync/corosync.conf:23: Line is not opening or closing section or key value"}
+		f.Symptoms.Test = []string{"parser error: /etc/corosync/corosync.conf:23: Line is not opening or closing section or key value"}
 	}}, code: "syntax", node: "n3", command: "clusterctl conf sync", shows: "corosync -t: parser error"},
 	{name: "a file that the parser refuses everywhere", plant: func(w *clustertest.World) {
 		for _, n := range []string{"n1", "n2", "n3"} {
@@ -125,7 +125,7 @@ var faults = []fault{
 		code: problem.CodeKeyDrift, node: "n3", command: "clusterctl conf sync"},
 	{name: "a key that corosync does not run with", plant: func(w *clustertest.World) { w.Machine("n3").Side(1) },
 		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
-			f.Signs.Started, f.Signs.KeyTime = time.Unix(1e9, 0), time.Unix(1e9+60, 0)
+			f.Symptoms.Started, f.Symptoms.KeyTime = time.Unix(1e9, 0), time.Unix(1e9+60, 0)
 		}}, code: problem.CodeKeyDrift, node: "n3", command: "clusterctl restart n3"},
 	{name: "a login that is not root's", view: func(v *view.View) {
 		for _, n := range v.Nodes {
@@ -135,7 +135,7 @@ var faults = []fault{
 	{name: "a program that is gone", plant: func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
 		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
 			f.Corosync = node.Version{}
-			f.Signs.Test = []string{"timeout: failed to run command 'corosync': No such file or directory"}
+			f.Symptoms.Test = []string{"timeout: failed to run command 'corosync': No such file or directory"}
 		}}, code: problem.CodeNotInstalled, node: "n3"},
 	{name: "a key that is not there", plant: func(w *clustertest.World) {
 		w.Machine("n3").Stop("corosync")
@@ -143,9 +143,9 @@ var faults = []fault{
 	},
 		code: problem.CodeKeyMissing, node: "n3", command: "clusterctl conf sync"},
 	{name: "a key that is too short", plant: func(w *clustertest.World) { w.Machine("n3").Stop("corosync") },
-		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) { f.Signs.KeySize = 20 }},
+		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) { f.Symptoms.KeySize = 20 }},
 		code:  problem.CodeKeyMissing, node: "n3", command: "clusterctl conf sync"},
-	{name: "a key that all can read", facts: map[string]func(*node.Facts){"n2": func(f *node.Facts) { f.Signs.KeyMode = "644" }},
+	{name: "a key that all can read", facts: map[string]func(*node.Facts){"n2": func(f *node.Facts) { f.Symptoms.KeyMode = "644" }},
 		code: problem.CodeKeyMode, node: "n2", command: "clusterctl doctor --fix"},
 	{name: "a node that came up with an older file", plant: func(w *clustertest.World) {
 		w.Machine("n3").Stop("corosync")
@@ -159,28 +159,28 @@ var faults = []fault{
 	},
 		code: problem.CodeConfigPending, command: "clusterctl conf sync --from n1"},
 	{name: "an interface that is down", plant: func(w *clustertest.World) { w.Machine("n3").Side(1) },
-		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) { f.Signs.Interfaces[0].Up, f.Signs.Interfaces[1].Up = false, false }},
+		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) { f.Symptoms.Interfaces[0].Up, f.Symptoms.Interfaces[1].Up = false, false }},
 		code:  problem.CodeIfaceDown, node: "n3", command: "ssh root@n3 ip link set eth0 up"},
 	{name: "a cable that is out", plant: func(w *clustertest.World) { w.Machine("n3").Side(1) },
 		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
-			f.Signs.Interfaces[0].Carrier, f.Signs.Interfaces[1].Carrier = false, false
+			f.Symptoms.Interfaces[0].Carrier, f.Symptoms.Interfaces[1].Carrier = false, false
 		}}, code: problem.CodeNoCarrier, node: "n3", shows: "link 1: interface eth1"},
-	{name: "an address that is gone", facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) { f.Signs.Interfaces[1].Addrs = nil }},
+	{name: "an address that is gone", facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) { f.Symptoms.Interfaces[1].Addrs = nil }},
 		code: problem.CodeNoAddr, node: "n3", command: "ssh root@n3 ip addr add 10.0.1.3/24 dev eth1"},
 	{name: "an address that another node has", facts: map[string]func(*node.Facts){
-		"n3": func(f *node.Facts) { f.Signs.Interfaces[1].Addrs = nil },
+		"n3": func(f *node.Facts) { f.Symptoms.Interfaces[1].Addrs = nil },
 		"n2": func(f *node.Facts) {
-			f.Signs.Interfaces[1].Addrs = append(f.Signs.Interfaces[1].Addrs, netip.MustParsePrefix("10.0.1.3/24"))
+			f.Symptoms.Interfaces[1].Addrs = append(f.Symptoms.Interfaces[1].Addrs, netip.MustParsePrefix("10.0.1.3/24"))
 		},
 	}, code: problem.CodeWrongNode, node: "n3", shows: "is assigned to n2"},
-	{name: "an MTU that differs", facts: map[string]func(*node.Facts){"n2": func(f *node.Facts) { f.Signs.Interfaces[0].MTU = 1400 }},
+	{name: "an MTU that differs", facts: map[string]func(*node.Facts){"n2": func(f *node.Facts) { f.Symptoms.Interfaces[0].MTU = 1400 }},
 		code: problem.CodeMTU, node: "n2", command: "ssh root@n2 ip link set eth0 mtu 1500"},
 	{name: "packets that are too large", facts: map[string]func(*node.Facts){
 		"n1": logged("[KNET ] pmtud: possible MTU misconfiguration detected. kernel is reporting MTU: 1500 bytes for host 3 link 0"),
 	}, code: problem.CodeMTU, shows: "for host 3 link 0"},
 	{name: "a packet filter", plant: func(w *clustertest.World) { w.Machine("n3").Side(1) },
 		facts: map[string]func(*node.Facts){"n3": func(f *node.Facts) {
-			f.Signs.Filter = []node.Filter{{Family: "inet", Table: "fw", Chain: "input", Hook: "input", Rule: "udp dport 5405-5412 drop # handle 4"}}
+			f.Symptoms.Filter = []node.Filter{{Family: "inet", Table: "fw", Chain: "input", Hook: "input", Rule: "udp dport 5405-5412 drop # handle 4"}}
 		}}, code: problem.CodeFirewall, node: "n3", command: "ssh root@n3 nft insert rule inet fw input udp dport 5405-5412 accept"},
 	{name: "a split that nothing on the nodes explains", plant: func(w *clustertest.World) { w.Machine("n3").Side(1) }, code: problem.CodePartition, node: "n3"},
 	{name: "three of five off", nodes: 5, plant: func(w *clustertest.World) { w.Die("n3"); w.Die("n4"); w.Die("n5") }, code: problem.CodeNotQuorate, shows: "n3, n4 and n5"},
@@ -246,7 +246,7 @@ var faults = []fault{
 	}, code: problem.CodeUnscheduled, node: "n2"},
 	{name: "pmxcfs that does not run", pve: true, plant: func(w *clustertest.World) { w.Machine("n2").Stop("pve-cluster") },
 		facts: map[string]func(*node.Facts){"n2": func(f *node.Facts) {
-			f.Signs.PVELog = []node.LogLine{{Text: "[main] crit: Unable to resolve node name 'n2' to a non-loopback IP address"}}
+			f.Symptoms.PVELog = []node.LogLine{{Text: "[main] crit: Unable to resolve node name 'n2' to a non-loopback IP address"}}
 		}}, code: problem.CodePmxcfs, node: "n2", command: "ssh root@n2 systemctl restart pve-cluster", shows: "Unable to resolve node name"},
 	{name: "no corosync.conf in /etc/pve", pve: true, facts: map[string]func(*node.Facts){"n2": func(f *node.Facts) {
 		f.PVE.Conf, f.PVE.Version = node.FileState{Hash: node.Absent}, 0
@@ -455,7 +455,7 @@ func TestDoctorDoesNotRestartANodeWithQuorum(t *testing.T) {
 	if !v.Nodes[1].Facts.Runtime.Quorum.Quorate {
 		t.Fatal("two_node leaves n2 without quorum")
 	}
-	v.Nodes[1].Facts.Signs.Started, v.Nodes[1].Facts.Signs.KeyTime = time.Unix(1e9, 0), time.Unix(1e9+60, 0)
+	v.Nodes[1].Facts.Symptoms.Started, v.Nodes[1].Facts.Symptoms.KeyTime = time.Unix(1e9, 0), time.Unix(1e9+60, 0)
 	causes := clustertest.Diagnose(v)
 	if causes[0].Code != problem.CodeSplitBrain {
 		t.Fatalf("got\n%s", clustertest.Describe(causes))
@@ -563,7 +563,7 @@ func TestDoctorTellsOfTheDeviceBesideOtherThings(t *testing.T) {
 		want bool
 	}{
 		{"nothing else", func(*view.View) {}, true},
-		{"a key that all can read", func(v *view.View) { v.Nodes[0].Facts.Signs.KeyMode = "644" }, true},
+		{"a key that all can read", func(v *view.View) { v.Nodes[0].Facts.Symptoms.KeyMode = "644" }, true},
 		{"a full disk on another node", func(v *view.View) { v.Nodes[0].Facts.FreeKB["/etc"] = 12 }, true},
 		{"a full disk on that node", func(v *view.View) { v.Nodes[1].Facts.FreeKB["/etc"] = 12 }, false},
 	}
@@ -599,7 +599,7 @@ func TestDoctorMovesALinkWhoseNetworkIsGone(t *testing.T) {
 	for unplugged := 1; unplugged <= 3; unplugged++ {
 		v := clustertest.Running(t, 3, 3, clustertest.OneLink).ExaminedView(t)
 		for _, n := range v.Nodes[:unplugged] {
-			n.Facts.Signs.Interfaces[0].Carrier = false
+			n.Facts.Symptoms.Interfaces[0].Carrier = false
 		}
 		c := clustertest.Diagnose(v)[0]
 		if c.Code != problem.CodeNoCarrier || strings.HasSuffix(c.Remedy, move) != (unplugged == 3) {
@@ -655,7 +655,7 @@ func TestASplitRightAfterAStartMayNotBeOne(t *testing.T) {
 		v := w.ExaminedView(t)
 		f := v.Nodes[2].Facts
 		f.Clock = time.Now()
-		f.Signs.Started = f.Clock.Add(-age)
+		f.Symptoms.Started = f.Clock.Add(-age)
 
 		c := clustertest.Diagnose(v)[0]
 		if c.Code != problem.CodePartition || strings.Contains(c.Remedy, "has just started on n3") != wantsRetry {

@@ -39,7 +39,7 @@ func TestDoctorOpensEachChainThatKeepsANodeOut(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			causes := clustertest.Diagnose(fault{plant: tt.plant, facts: map[string]func(*node.Facts){
-				tt.node: func(f *node.Facts) { f.Signs.Filter = node.ParseFilter(tt.rules) },
+				tt.node: func(f *node.Facts) { f.Symptoms.Filter = node.ParseFilter(tt.rules) },
 			}}.patient(t))
 
 			var chains []string
@@ -70,7 +70,7 @@ func TestDoctorJudgesTheFirewallsOfAllNodesTogether(t *testing.T) {
 		{"the link does not use UDP", sctp, "-A INPUT -p udp --dport 5405 -j DROP", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			change := func(f *node.Facts) { f.Signs.Filter = node.ParseFilter(tt.rules) }
+			change := func(f *node.Facts) { f.Symptoms.Filter = node.ParseFilter(tt.rules) }
 			v := fault{plant: stopN3, facts: map[string]func(*node.Facts){"n1": change, "n2": change, "n3": change}}.patient(t)
 			var edited node.Facts
 			clustertest.Carrying(string(v.Conf.Bytes()) + "totem {\n" + tt.totem + "}\n")(&edited)

@@ -177,7 +177,7 @@ func TestMendGoesBackToAnEarlierFile(t *testing.T) {
 	clustertest.Replacing(w, "ring0_addr: 10.0.0.2", "ring0_addr: n2.lan", "n1", "n2", "n3")
 	clustertest.Replacing(w, "config_version: 1", "config_version: 4", "n1", "n2", "n3")
 	v := w.ExaminedView(t)
-	v.Nodes[1].Facts.Signs.Kept = [][]byte{[]byte("nothing"), []byte(good)}
+	v.Nodes[1].Facts.Symptoms.Kept = [][]byte{[]byte("nothing"), []byte(good)}
 	p, err := doctor.PlanMend(v)
 	if err != nil {
 		t.Fatal(err)
@@ -248,7 +248,7 @@ func TestFixMendsTheModeOfDifferentKeys(t *testing.T) {
 	w.Machine("n2").SetFile(node.KeyPath, strings.Repeat("x", node.MinKeySize))
 	v := w.ExaminedView(t)
 	for i := range v.Nodes {
-		v.Nodes[i].Facts.Signs.KeyMode = "644"
+		v.Nodes[i].Facts.Symptoms.KeyMode = "644"
 	}
 	causes := clustertest.Diagnose(v)
 	i := slices.IndexFunc(causes, func(c doctor.Cause) bool { return c.Code == problem.CodeKeyMode })
@@ -296,7 +296,7 @@ func TestFixKeepsWhatCameUp(t *testing.T) {
 				}
 				return nil
 			}
-			if err := w.FirstFix(t); operation.Stood(err) == "" {
+			if err := w.FirstFix(t); operation.CommitPointOf(err) == "" {
 				t.Errorf("what stands is not told: %v", err)
 			}
 			for _, n := range clustertest.FiveNames {
@@ -370,7 +370,7 @@ func TestMendKeepsWhatIsWeighty(t *testing.T) {
 			if _, err := doctor.PlanMend(v); err == nil {
 				t.Error("without an earlier file there is nothing to go by, and it has a plan")
 			}
-			v.Nodes[2].Facts.Signs.Kept = [][]byte{[]byte(good)}
+			v.Nodes[2].Facts.Symptoms.Kept = [][]byte{[]byte(good)}
 			p, err := doctor.PlanMend(v)
 			if err != nil {
 				t.Fatal(err)
@@ -399,7 +399,7 @@ func TestMendDoesNotTurnEncryptionOff(t *testing.T) {
 		clustertest.Replacing(w, "config_version: 1", "config_version: 4", n)
 	}
 	v := w.ExaminedView(t)
-	v.Nodes[0].Facts.Signs.Kept = [][]byte{[]byte(good)}
+	v.Nodes[0].Facts.Symptoms.Kept = [][]byte{[]byte(good)}
 	p, err := doctor.PlanMend(v)
 	if err != nil {
 		t.Fatal(err)

@@ -20,9 +20,9 @@ func TestANodeIsNotAddedAgainIfTheShorterFileIsNewer(t *testing.T) {
 	for _, isRemoval := range []bool{false, true} {
 		v := (*view.View)(halfAdded(t).ExaminedView(t))
 		for _, f := range v.ReachedFacts() {
-			f.Signs.ConfTime = time.Unix(1e9, 0)
+			f.Symptoms.ConfTime = time.Unix(1e9, 0)
 			if hasShorterFile := f.Node == "n2" || f.Node == "n3"; hasShorterFile == isRemoval {
-				f.Signs.ConfTime = time.Unix(2e9, 0)
+				f.Symptoms.ConfTime = time.Unix(2e9, 0)
 			}
 		}
 

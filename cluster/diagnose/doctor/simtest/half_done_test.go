@@ -132,7 +132,7 @@ func TestAFirewallIsBlamedForAPeerThatCannotBeReached(t *testing.T) {
 	} {
 		causes := clustertest.Diagnose(fault{nodes: 2, plant: func(w *clustertest.World) { w.Die("n2") }, facts: map[string]func(*node.Facts){
 			"n1": func(f *node.Facts) {
-				f.Signs.Filter = []node.Filter{{Family: "inet", Table: "fw", Chain: "input", Hook: "input", Rule: rule}}
+				f.Symptoms.Filter = []node.Filter{{Family: "inet", Table: "fw", Chain: "input", Hook: "input", Rule: rule}}
 			},
 		}}.patient(t))
 		if (causes[0].Code == problem.CodeFirewall) != isBlamed {

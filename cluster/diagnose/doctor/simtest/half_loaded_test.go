@@ -55,7 +55,7 @@ func moveAndRestart(t *testing.T, w *clustertest.World, restarted ...string) *vi
 
 	v := (*view.View)(w.ExaminedView(t))
 	for _, f := range v.ReachedFacts() {
-		f.Signs.Interfaces[0].Addrs = append(f.Signs.Interfaces[0].Addrs, f.Addrs[3])
+		f.Symptoms.Interfaces[0].Addrs = append(f.Symptoms.Interfaces[0].Addrs, f.Addrs[3])
 	}
 	return v
 }
@@ -153,7 +153,7 @@ func strayWithOtherKey(t *testing.T, id string) (*clustertest.World, *view.View)
 	v := (*view.View)(w.ExaminedView(t))
 	f := v.Node(name).Facts
 	f.Pacemaker = &crm.State{DC: name, Nodes: []crm.Node{{Name: name, ID: id, Type: "member", Online: true}}}
-	f.Signs.Log = []node.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members"}}
+	f.Symptoms.Log = []node.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members"}}
 	return w, v
 }
 
@@ -178,15 +178,15 @@ func TestAStrayIsKilledOnlyIfItIsIdleAndItsStopCouldHang(t *testing.T) {
 		want   string
 	}{
 		{"it keeps forming memberships", func(_, _ *node.Facts) {}, killed},
-		{"it has no DC", func(f, _ *node.Facts) { f.Pacemaker.DC, f.Signs.Log = "", nil }, killed},
+		{"it has no DC", func(f, _ *node.Facts) { f.Pacemaker.DC, f.Symptoms.Log = "", nil }, killed},
 		{"the cluster is in maintenance", func(f, _ *node.Facts) { f.Pacemaker.Maintenance = true }, killed},
 		{"a resource is unmanaged", func(f, _ *node.Facts) { f.Pacemaker.Resources = []crm.Resource{db} }, killed},
-		{"its membership has changed", func(f, _ *node.Facts) { f.Signs.Log[0].Text += " joined: 3" }, stopped},
-		{"its membership is old", func(f, _ *node.Facts) { f.Signs.Log[0].At = f.Clock.Add(-time.Hour) }, stopped},
+		{"its membership has changed", func(f, _ *node.Facts) { f.Symptoms.Log[0].Text += " joined: 3" }, stopped},
+		{"its membership is old", func(f, _ *node.Facts) { f.Symptoms.Log[0].At = f.Clock.Add(-time.Hour) }, stopped},
 		{"it uses dlm", func(f, _ *node.Facts) { f.DLM = true }, getsKey},
 		{"it runs sbd", func(f, _ *node.Facts) { f.Units["sbd"] = f.Units["corosync"] }, leftToAPerson},
 		{"it runs sbd, and has no DC", func(f, _ *node.Facts) {
-			f.Units["sbd"], f.Pacemaker.DC, f.Signs.Log = f.Units["corosync"], "", nil
+			f.Units["sbd"], f.Pacemaker.DC, f.Symptoms.Log = f.Units["corosync"], "", nil
 		}, leftToAPerson},
 		{"it needs no quorum", func(f, _ *node.Facts) { f.Pacemaker.ActsWithoutQuorum = true }, leftToAPerson},
 		{"its Pacemaker is shutting down", func(f, _ *node.Facts) {

@@ -43,7 +43,7 @@ func TestDoctorNamesTheFileSystem(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 			f := v.Nodes[2].Facts
-			f.Signs.FileSystems = []node.FileSystem{{Directory: "/run", Mount: "/run", FreeKB: room, FreeInodes: -1}, tt.fs}
+			f.Symptoms.FileSystems = []node.FileSystem{{Directory: "/run", Mount: "/run", FreeKB: room, FreeInodes: -1}, tt.fs}
 			if tt.noAnswer {
 				f.Runtime = &node.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}
 			}
@@ -98,7 +98,7 @@ func TestDoctorsMTUAgreesWithTheInterfacesFile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 			for i, n := range v.Nodes {
-				s := n.Facts.Signs
+				s := n.Facts.Symptoms
 				s.Interfaces[0].MTU, s.HasIfupdown2 = tt.running[i], true
 				if tt.file[i] != absent {
 					s.InterfacesFile = []byte("auto eth0\niface eth0 inet manual\n")
@@ -117,7 +117,7 @@ func TestDoctorDoesNotCallAChangeOfTheLastLinkSafe(t *testing.T) {
 	w.Machine("n3").Plug(false, 1)
 	w.Settle()
 	v := w.ExaminedView(t)
-	s := v.Nodes[2].Facts.Signs
+	s := v.Nodes[2].Facts.Symptoms
 	s.Interfaces[0].MTU, s.HasIfupdown2, s.InterfacesFile = 1400, true, []byte("iface eth0 inet manual\n\tmtu 1400\n")
 	clustertest.WantCause(t, clustertest.Diagnose(v), problem.CodeMTU, "",
 		"may briefly disconnect the node, because no other link is up:\n  clusterctl net set eth0")
@@ -126,7 +126,7 @@ func TestDoctorDoesNotCallAChangeOfTheLastLinkSafe(t *testing.T) {
 // ifupdown cannot change an interface that is in use, so net set would refuse.
 func TestDoctorsMTUWithoutIfupdown2(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
-	s := v.Nodes[2].Facts.Signs
+	s := v.Nodes[2].Facts.Symptoms
 	s.Interfaces[0].MTU, s.InterfacesFile = 1400, []byte("iface eth0 inet manual\n\tmtu 1400\n")
 	clustertest.WantCause(t, clustertest.Diagnose(v), problem.CodeMTU, "ssh root@n3 ip link set eth0 mtu 1500",
 		`set "mtu 1500" for eth0 in /etc/network/interfaces`)
@@ -185,10 +185,10 @@ func TestDoctorReadsRoutesAndNeighbours(t *testing.T) {
 			w.Machine("n3").Side(1)
 			v := w.ExaminedView(t)
 			for i, n := range v.Nodes {
-				n.Facts.Signs.Interfaces[0].MAC = fmt.Sprintf("02:00:00:00:00:%02d", i+1)
+				n.Facts.Symptoms.Interfaces[0].MAC = fmt.Sprintf("02:00:00:00:00:%02d", i+1)
 			}
 			if tt.code != problem.CodePartition {
-				v.Nodes[2].Facts.Signs.Interfaces[0].MTU = 1400 // a mere warning must not come first
+				v.Nodes[2].Facts.Symptoms.Interfaces[0].MTU = 1400 // a mere warning must not come first
 			}
 			answer := nodetest.Section("route:0", 0, tt.route) + nodetest.Section("matches:0", 0, tt.matches) +
 				nodetest.Section("neighbours", 0, tt.neighbours) + nodetest.Section("end", 0, "")
@@ -232,11 +232,11 @@ func TestDoctorNamesWhatTheArbiterHasLost(t *testing.T) {
 			}
 			v, seen := w.ExaminedView(t), map[string]*node.DeviceMember{}
 			for _, n := range v.Nodes {
-				n.Facts.Signs.Device = &node.DeviceMember{
+				n.Facts.Symptoms.Device = &node.DeviceMember{
 					Daemon: map[string]string{"State": "Connecting"}, Reached: tt.arbiter == nil || tt.arbiter.Active,
 					Certificate: "prod", Valid: true, Authority: "old",
 				}
-				seen[n.Name] = n.Facts.Signs.Device
+				seen[n.Name] = n.Facts.Symptoms.Device
 				for i := range n.Facts.Runtime.Quorum.Members {
 					n.Facts.Runtime.Quorum.Members[i].Qdevice = "A,NV,NMW"
 				}

@@ -93,7 +93,7 @@ func TestOnlyAMessageThatStaysMissingIsAStall(t *testing.T) {
 			oldest := strings.Fields(c.oldest)
 			for i, message := range oldest {
 				at := f.Clock.Add(-c.ago - time.Duration(len(oldest)-i)*time.Second)
-				f.Signs.Log = append(f.Signs.Log, node.LogLine{At: at, Text: "[TOTEM ] Retransmit List: " + message + " ff"})
+				f.Symptoms.Log = append(f.Symptoms.Log, node.LogLine{At: at, Text: "[TOTEM ] Retransmit List: " + message + " ff"})
 			}
 		}}}.patient(t)
 		impact := doctor.FindImpact(v, doctor.Diagnose(v))
@@ -109,7 +109,7 @@ func TestAStatefulFirewallStopsOnlyTheMessagesOfUDPU(t *testing.T) {
 		if err := v.Conf.Root().Section("totem").Set("transport", transport); err != nil {
 			t.Fatal(err)
 		}
-		v.Node("n2").Facts.Signs = nil // status does not read them
+		v.Node("n2").Facts.Symptoms = nil // status does not read them
 		v.Node("n2").Facts.Filter = node.ParseFilter("-P INPUT DROP\n-A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT\n")
 		if s := status.New(v); s.Problems.HasCode(problem.CodeUndelivered, "n2") != want || (s.Quorum.Survives == 0) != want {
 			t.Errorf("%s: survives %d with %v", transport, s.Quorum.Survives, s.Problems)

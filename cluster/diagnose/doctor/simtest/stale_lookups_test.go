@@ -36,7 +36,7 @@ func withoutFirstNode(t *testing.T, size, cut int) (*clustertest.World, *view.Vi
 	v := (*view.View)(w.ExaminedView(t))
 	for _, n := range v.Nodes {
 		f := n.Facts
-		f.Signs.Started = f.Clock.Add(-time.Hour)
+		f.Symptoms.Started = f.Clock.Add(-time.Hour)
 		for _, peer := range v.Nodes {
 			clustertest.Resolving(peer.Name+"-ring", fmt.Sprint("10.0.0.", peer.Conf.ID))(f)
 			if (n.Name == "n1") != (peer.Name == "n1") {
@@ -55,7 +55,7 @@ func withoutFirstNode(t *testing.T, size, cut int) (*clustertest.World, *view.Vi
 func touchHosts(v *view.View, names ...string) {
 	for _, name := range names {
 		f := v.Node(name).Facts
-		f.Signs.HostsTime = f.Clock
+		f.Symptoms.HostsTime = f.Clock
 	}
 }
 

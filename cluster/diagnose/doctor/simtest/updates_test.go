@@ -33,6 +33,6 @@ func TestDoctorNamesWhatTheNextCorosyncRefuses(t *testing.T) {
 
 func TestDoctorNamesAutomaticUpdates(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
-	v.Nodes[1].Facts.Signs.AutoUpdater = "unattended-upgrades"
+	v.Nodes[1].Facts.Symptoms.AutoUpdater = "unattended-upgrades"
 	clustertest.WantCause(t, clustertest.Diagnose(v), problem.CodeAutoUpdates, "", "may restart corosync", `Package-Blacklist {"corosync"; "libknet";}`)
 }

@@ -230,8 +230,8 @@ func TestPurgeOfANodeThatLeftFails(t *testing.T) {
 	w := left(t)
 	spec, p := w.Leaves(t)
 	w.Machine("n1").SetShared("storage.cfg", "dir: other\n")
-	if err := w.CarryOut(t, p); err == nil || operation.Stood(err) != "" {
-		t.Errorf("got %v, and %q stands", err, operation.Stood(err))
+	if err := w.CarryOut(t, p); err == nil || operation.CommitPointOf(err) != "" {
+		t.Errorf("got %v, and %q stands", err, operation.CommitPointOf(err))
 	}
 	if got := w.Machine("n1").Shared("jobs.cfg") + w.Machine("n1").Shared("ha/groups.cfg"); !strings.Contains(got, "n3:1") {
 		t.Errorf("it is not taken back:\n%s", got)
@@ -241,8 +241,8 @@ func TestPurgeOfANodeThatLeftFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Machine("n1").SetShared("nodes/n3/lxc/200.conf", "cores: 4")
-	if err := w.CarryOut(t, p); err == nil || operation.Stood(err) != "the files in /etc/pve no longer refer to n3" {
-		t.Errorf("got %v, and %q stands", err, operation.Stood(err))
+	if err := w.CarryOut(t, p); err == nil || operation.CommitPointOf(err) != "the files in /etc/pve no longer refer to n3" {
+		t.Errorf("got %v, and %q stands", err, operation.CommitPointOf(err))
 	}
 	if got := w.Machine("n1").Shared("ha/groups.cfg"); strings.Contains(got, "n3:1") {
 		t.Errorf("it does not stand:\n%s", got)

@@ -36,7 +36,7 @@ func TestDelnodeForgetsTheGuestsThatWereToReturn(t *testing.T) {
 			got := ""
 			if i := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindForgetHomes) }); i >= 0 {
 				got = p.Steps[i].Do.Ops[0].Name
-				if p.Steps[i-1].Stands == "" {
+				if p.Steps[i-1].CommitPoint == "" {
 					t.Error("a rollback could bring the node back without its receipts")
 				}
 			}

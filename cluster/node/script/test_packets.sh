@@ -42,7 +42,7 @@ has_no_neighbour() {
   return 0 # other packets have made Linux start again
 }
 
-knock() {
+test_path() {
   local key=$1 address=$2 port=$3 other_port=$4 error
   for _ in 1 2; do # the first packet may get lost while the hardware address is looked up
     error=$(send_packet "$address" "$port")
@@ -66,10 +66,10 @@ knock() {
   echo "$key no port"
 }
 
-# knock_all: each child prints one line, in one write. Records have two lines, and would get mixed up.
-knock_all() {
+# test_all_paths: each child prints one line, in one write. Records have two lines, and would get mixed up.
+test_all_paths() {
   while (($#)); do
-    knock "$1" "$2" "$3" "$4" &
+    test_path "$1" "$2" "$3" "$4" &
     shift 4
   done
   wait
@@ -77,5 +77,5 @@ knock_all() {
 
 while read -r key answer; do
   put "$key" 0 "$answer"
-done < <(knock_all "$@")
+done < <(test_all_paths "$@")
 put end 0 ''

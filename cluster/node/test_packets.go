@@ -17,8 +17,8 @@ import (
 	"clusterctl/ssh"
 )
 
-// Knock is a test packet that one node sends to another.
-type Knock struct {
+// TestPacket is a UDP packet that one node sends to see whether it reaches another.
+type TestPacket struct {
 	Link          int
 	From, To      string
 	Address       string
@@ -28,23 +28,23 @@ type Knock struct {
 }
 
 // AnswerKey identifies the packet in the answer of the node that sends it.
-func (k Knock) AnswerKey() string { return fmt.Sprintf("%d:%s", k.Link, k.To) }
+func (p TestPacket) AnswerKey() string { return fmt.Sprintf("%d:%s", p.Link, p.To) }
 
-// knocker is a Node that can send test packets to other nodes.
-type knocker interface {
-	SendKnocks(ctx context.Context, ks []Knock) (map[string]string, error)
+// packetSender is a Node that can send test packets to other nodes.
+type packetSender interface {
+	SendTestPackets(ctx context.Context, packets []TestPacket) (map[string]string, error)
 }
 
-var _ knocker = (*shellNode)(nil)
+var _ packetSender = (*shellNode)(nil)
 
-// SendKnocks sends the packets, and returns by AnswerKey what became of each.
-func (n *shellNode) SendKnocks(ctx context.Context, ks []Knock) (map[string]string, error) {
-	// Unchecked: the script puts the outcome of each knock into words, also that of a failure.
+// SendTestPackets sends the packets, and returns by AnswerKey what became of each.
+func (n *shellNode) SendTestPackets(ctx context.Context, packets []TestPacket) (map[string]string, error) {
+	// Unchecked: the script puts the outcome of each packet into words, also that of a failure.
 	var args []string
-	for _, k := range ks {
-		args = append(args, k.AnswerKey(), k.Address, strconv.Itoa(k.Port), strconv.Itoa(k.OtherPort))
+	for _, packet := range packets {
+		args = append(args, packet.AnswerKey(), packet.Address, strconv.Itoa(packet.Port), strconv.Itoa(packet.OtherPort))
 	}
-	sec, err := readSections(ctx, n, ssh.Command{Script: script.Named("knock"), Args: args})
+	sec, err := readSections(ctx, n, ssh.Command{Script: script.Named("test-packets"), Args: args})
 	if err != nil {
 		return nil, fmt.Errorf("failed to send test packets to the other nodes: %w", err)
 	}
@@ -59,13 +59,13 @@ func (n *shellNode) SendKnocks(ctx context.Context, ks []Knock) (map[string]stri
 // package cluster.
 type membersReached interface{ ReachedFacts() []*Facts }
 
-// Knock tests whether the nodes reach each other on every link, on the port that corosync
+// CheckConnectivity tests whether the nodes reach each other on every link, on the port that corosync
 // will use. It runs before a plan that starts nodes is carried out. members is the View of
 // the cluster that the nodes are added to, or nil.
 //
 // The test takes one round trip, and some seconds more if a path is silent. A certain fault
 // is an error, a likely one a warning. clusterctl check measures how good a path is.
-func (p *Plan) Knock(ctx context.Context, members membersReached, facts []*Facts, nodes map[string]Node) problem.Problems {
+func (p *Plan) CheckConnectivity(ctx context.Context, members membersReached, facts []*Facts, nodes map[string]Node) problem.Problems {
 	if members != nil {
 		facts = append(members.ReachedFacts(), facts...)
 	}
@@ -73,19 +73,19 @@ func (p *Plan) Knock(ctx context.Context, members membersReached, facts []*Facts
 	if conf == nil {
 		return nil
 	}
-	by := map[string][]Knock{}
+	by := map[string][]TestPacket{}
 	config := conf.ConfigIn(OldestRelease(facts))
-	for _, k := range plannedKnocks(config, facts) {
-		by[k.From] = append(by[k.From], k)
+	for _, packet := range plannedPackets(config, facts) {
+		by[packet.From] = append(by[packet.From], packet)
 	}
 	var mu sync.Mutex
-	answers := map[Knock]string{}
+	answers := map[TestPacket]string{}
 	err := Each(slices.Sorted(maps.Keys(by)), func(name string) error {
-		n, ok := nodes[name].(knocker)
+		n, ok := nodes[name].(packetSender)
 		if !ok {
 			return nil
 		}
-		got, err := knockFrom(ctx, n, config, by[name])
+		got, err := sendFrom(ctx, n, config, by[name])
 		mu.Lock()
 		defer mu.Unlock()
 		maps.Copy(answers, got)
@@ -96,45 +96,45 @@ func (p *Plan) Knock(ctx context.Context, members membersReached, facts []*Facts
 		failed.Severity = problem.Warning // if the fault matters, the plan fails on it as well
 		ps = append(ps, failed)
 	}
-	return append(ps, unheardKnocks(answers)...)
+	return append(ps, lostPackets(answers)...)
 }
 
-// knockFrom sends the packets of one node, and returns the answers.
+// sendFrom sends the packets of one node, and returns the answers.
 //
 // A firewall that blocks the spare port of a running member may still allow the link's port, so that is tried next. This is
 // done only with knet, which discards stray packets before corosync parses them.
-func knockFrom(ctx context.Context, n knocker, conf corosyncconf.Config, knocks []Knock) (map[Knock]string, error) {
-	got, err := n.SendKnocks(ctx, knocks)
+func sendFrom(ctx context.Context, n packetSender, conf corosyncconf.Config, packets []TestPacket) (map[TestPacket]string, error) {
+	got, err := n.SendTestPackets(ctx, packets)
 	if err != nil {
 		return nil, err
 	}
 
-	answers := map[Knock]string{}
-	var retries []Knock
-	for _, k := range knocks {
-		answer := got[k.AnswerKey()]
+	answers := map[TestPacket]string{}
+	var retries []TestPacket
+	for _, packet := range packets {
+		answer := got[packet.AnswerKey()]
 		isBlocked := answer == "rejected" || answer == "no firewall"
 		switch {
-		case !k.ReachableOnly || !isBlocked:
-			answers[k] = answer
+		case !packet.ReachableOnly || !isBlocked:
+			answers[packet] = answer
 		case conf.Totem.Transport == "knet":
-			k.Port = LinkPort(conf, k.Link)
-			retries = append(retries, k)
+			packet.Port = LinkPort(conf, packet.Link)
+			retries = append(retries, packet)
 		default:
-			k.Port = LinkPort(conf, k.Link)
-			answers[k] = "untested"
+			packet.Port = LinkPort(conf, packet.Link)
+			answers[packet] = "untested"
 		}
 	}
 	if len(retries) == 0 {
 		return answers, nil
 	}
 
-	got, err = n.SendKnocks(ctx, retries)
+	got, err = n.SendTestPackets(ctx, retries)
 	if err != nil {
 		return answers, err
 	}
-	for _, k := range retries {
-		answers[k] = got[k.AnswerKey()]
+	for _, packet := range retries {
+		answers[packet] = got[packet.AnswerKey()]
 	}
 	return answers, nil
 }
@@ -160,8 +160,8 @@ func (p *Plan) newestConf() *corosyncconf.File {
 	return f
 }
 
-// plannedKnocks returns the packets to and from the nodes that are to be started.
-func plannedKnocks(conf corosyncconf.Config, facts []*Facts) []Knock {
+// plannedPackets returns the packets to and from the nodes that are to be started.
+func plannedPackets(conf corosyncconf.Config, facts []*Facts) []TestPacket {
 	by := map[string]*Facts{}
 	for _, f := range facts {
 		by[f.Node] = f
@@ -173,7 +173,7 @@ func plannedKnocks(conf corosyncconf.Config, facts []*Facts) []Knock {
 			free--
 		}
 	}
-	var all []Knock
+	var all []TestPacket
 	for _, l := range conf.Links() {
 		port := LinkPort(conf, l)
 		for i, from := range conf.Nodes {
@@ -185,11 +185,11 @@ func plannedKnocks(conf corosyncconf.Config, facts []*Facts) []Knock {
 				if f == nil || t == nil || f == t || to.Addrs[l] == "" || runs(f) && runs(t) {
 					continue
 				}
-				k := Knock{Link: l, From: f.Node, To: t.Node, Address: to.Addrs[l], Port: port, OtherPort: free}
+				packet := TestPacket{Link: l, From: f.Node, To: t.Node, Address: to.Addrs[l], Port: port, OtherPort: free}
 				if runs(t) { // corosync would not answer a packet
-					k.Port, k.ReachableOnly = free, true
+					packet.Port, packet.ReachableOnly = free, true
 				}
-				all = append(all, k)
+				all = append(all, packet)
 			}
 		}
 	}
@@ -206,23 +206,23 @@ func isPair(i, j, n int) bool {
 	return n <= all || bits.OnesCount(uint((j-i+n)%n)) == 1
 }
 
-// unheardKnocks makes problems of the packets that did not arrive.
-func unheardKnocks(answers map[Knock]string) problem.Problems {
+// lostPackets makes problems of the packets that did not arrive.
+func lostPackets(answers map[TestPacket]string) problem.Problems {
 	kinds := map[string][]Trouble{}
 	asked := slices.Collect(maps.Keys(answers))
-	slices.SortFunc(asked, func(a, b Knock) int { return strings.Compare(a.From+" "+a.AnswerKey(), b.From+" "+b.AnswerKey()) })
+	slices.SortFunc(asked, func(a, b TestPacket) int { return strings.Compare(a.From+" "+a.AnswerKey(), b.From+" "+b.AnswerKey()) })
 	var links []int
-	for _, k := range asked {
-		answer := answers[k]
+	for _, packet := range asked {
+		answer := answers[packet]
 		isUnanswered := answer == "silent" || answer == "no port"
-		if answer == "there" || k.ReachableOnly && isUnanswered {
+		if answer == "there" || packet.ReachableOnly && isUnanswered {
 			continue
 		}
-		if !slices.Contains(links, k.Link) {
-			links = append(links, k.Link)
+		if !slices.Contains(links, packet.Link) {
+			links = append(links, packet.Link)
 		}
-		key := fmt.Sprintf("%d %s", k.Link, answer)
-		kinds[key] = append(kinds[key], Trouble{From: k.From, To: k.To, Port: k.Port})
+		key := fmt.Sprintf("%d %s", packet.Link, answer)
+		kinds[key] = append(kinds[key], Trouble{From: packet.From, To: packet.To, Port: packet.Port})
 	}
 	slices.Sort(links)
 	var ps problem.Problems

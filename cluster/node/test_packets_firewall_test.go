@@ -10,10 +10,10 @@ import (
 // answersByPort is a node whose test packets get a fixed answer for each port.
 type answersByPort map[int]string
 
-func (a answersByPort) SendKnocks(_ context.Context, knocks []Knock) (map[string]string, error) {
+func (a answersByPort) SendTestPackets(_ context.Context, packets []TestPacket) (map[string]string, error) {
 	answers := map[string]string{}
-	for _, k := range knocks {
-		answers[k.AnswerKey()] = a[k.Port]
+	for _, packet := range packets {
+		answers[packet.AnswerKey()] = a[packet.Port]
 	}
 	return answers, nil
 }
@@ -33,13 +33,13 @@ func TestABlockedSparePortIsNotAnError(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			var conf corosyncconf.Config
 			conf.Totem.Transport = tt.transport
-			knocks := []Knock{{From: "n3", To: "n1", Port: 5412, OtherPort: 5412, ReachableOnly: true}}
+			packets := []TestPacket{{From: "n3", To: "n1", Port: 5412, OtherPort: 5412, ReachableOnly: true}}
 
-			answers, err := knockFrom(t.Context(), answersByPort{5412: tt.spare, 5405: tt.link}, conf, knocks)
+			answers, err := sendFrom(t.Context(), answersByPort{5412: tt.spare, 5405: tt.link}, conf, packets)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if ps := unheardKnocks(answers); len(ps) != tt.problems || len(ps.Errors()) != tt.errors {
+			if ps := lostPackets(answers); len(ps) != tt.problems || len(ps.Errors()) != tt.errors {
 				t.Errorf("want %d problems with %d errors, got %v", tt.problems, tt.errors, ps)
 			}
 		})

@@ -12,7 +12,7 @@ import (
 
 // WhatIsMissing returns the first thing that w wants and r does not show, or "".
 // Links are left to MissingLinks.
-func (w Want) WhatIsMissing(r *Runtime) string {
+func (p Postcondition) WhatIsMissing(r *Runtime) string {
 	switch {
 	case r == nil:
 		return "corosync is not running"
@@ -24,7 +24,7 @@ func (w Want) WhatIsMissing(r *Runtime) string {
 		seen[q.NodeID] = true
 	}
 	var absent []string
-	for _, other := range w.Members {
+	for _, other := range p.Members {
 		if !seen[other.ID] {
 			absent = append(absent, other.Name)
 		}
@@ -33,24 +33,24 @@ func (w Want) WhatIsMissing(r *Runtime) string {
 	if len(absent) > 0 {
 		return "the node cannot see " + problem.AndList(absent)
 	}
-	for _, id := range w.Gone {
+	for _, id := range p.Gone {
 		if seen[id] {
 			return fmt.Sprintf("node id %d is still a member", id)
 		}
 	}
-	if w.Exactly && len(seen) > 0 {
+	if p.Exactly && len(seen) > 0 {
 		return fmt.Sprintf("the membership contains %s", problem.CountOf(len(seen), "unexpected node"))
 	}
-	if w.Quorate && !r.Quorum.Quorate {
+	if p.Quorate && !r.Quorum.Quorate {
 		return fmt.Sprintf("the node is not quorate (%d of %d votes, %d required)", r.Quorum.Total, r.Quorum.Expected, r.Quorum.Quorum)
 	}
-	if w.Expected != 0 && r.Quorum.Expected != w.Expected {
-		return fmt.Sprintf("corosync expects %d votes instead of %d", r.Quorum.Expected, w.Expected)
+	if p.Expected != 0 && r.Quorum.Expected != p.Expected {
+		return fmt.Sprintf("corosync expects %d votes instead of %d", r.Quorum.Expected, p.Expected)
 	}
-	if missing := w.missingVersion(r); missing != "" {
+	if missing := p.missingVersion(r); missing != "" {
 		return missing
 	}
-	for _, c := range w.Cmap {
+	for _, c := range p.Cmap {
 		switch got, ok := r.CmapValue(c.Key); {
 		case c.Absent && ok:
 			return fmt.Sprintf("%s is still set to %s", c.Key, corosyncconf.HideSecrets(secret.InValue(c.Key, got.Text)))
@@ -66,13 +66,13 @@ func (w Want) WhatIsMissing(r *Runtime) string {
 // or "". corosync-cfgtool -R reports only that the reload was requested. The result
 // on each node is in the node's cmap (exec/cfg.c of corosync 3.1). Older versions
 // of corosync have only the config_versions there.
-func (w Want) missingVersion(r *Runtime) string {
-	if w.Version == 0 {
+func (p Postcondition) missingVersion(r *Runtime) string {
+	if p.Version == 0 {
 		return ""
 	}
-	good := func(v uint64) bool { return v == w.Version || w.Later && v > w.Version }
+	good := func(v uint64) bool { return v == p.Version || p.Later && v > p.Version }
 	if v, _ := r.Cmap.Uint("totem.config_version"); !good(v) {
-		return fmt.Sprintf("the running config_version is %d instead of %d", v, w.Version)
+		return fmt.Sprintf("the running config_version is %d instead of %d", v, p.Version)
 	}
 	if busy, _ := r.Cmap.Uint("config.totemconfig_reload_in_progress"); busy != 0 {
 		return "the reload has not finished, or corosync could not read corosync.conf"
@@ -84,9 +84,9 @@ func (w Want) missingVersion(r *Runtime) string {
 		return "the reload reported an error: " + text
 	}
 	versions := r.memberVersions()
-	for _, m := range w.Members {
+	for _, m := range p.Members {
 		if v, ok := versions[m.ID]; ok && !good(v) {
-			return fmt.Sprintf("%s has not yet reported config_version %d", m.Name, w.Version)
+			return fmt.Sprintf("%s has not yet reported config_version %d", m.Name, p.Version)
 		}
 	}
 	return ""
@@ -94,11 +94,11 @@ func (w Want) missingVersion(r *Runtime) string {
 
 // MissingConnection returns the first thing that depends on the network and that m does not
 // see, or "": a link, or the vote of the quorum device.
-func (w Want) MissingConnection(m Member, r *Runtime) string {
-	if missing := w.MissingLinks(m, r); missing != "" {
+func (p Postcondition) MissingConnection(m Member, r *Runtime) string {
+	if missing := p.MissingLinks(m, r); missing != "" {
 		return missing
 	}
-	if w.Device && !HasDeviceVote(r.Quorum) {
+	if p.Device && !HasDeviceVote(r.Quorum) {
 		return "the quorum device is not providing a vote to this node"
 	}
 	return ""
@@ -106,17 +106,17 @@ func (w Want) MissingConnection(m Member, r *Runtime) string {
 
 // MissingLinks returns the first link in w.Links that m does not see connected to
 // every other member, or "". r is what corosync on m reports.
-func (w Want) MissingLinks(m Member, r *Runtime) string {
-	if len(w.Members) < 2 {
+func (p Postcondition) MissingLinks(m Member, r *Runtime) string {
+	if len(p.Members) < 2 {
 		return "" // corosync shows the links of a single node only in part
 	}
-	for _, number := range w.Links {
+	for _, number := range p.Links {
 		i := slices.IndexFunc(r.Links.Links, func(l quorum.Link) bool { return l.Number == number })
 		if i < 0 {
 			return fmt.Sprintf("link %d is missing from the running configuration", number)
 		}
 		to := LinkStates(r, number)
-		for _, other := range w.Members {
+		for _, other := range p.Members {
 			if other.ID == m.ID {
 				continue
 			}

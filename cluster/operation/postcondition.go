@@ -22,7 +22,7 @@ import (
 	"clusterctl/internal/text"
 )
 
-// Polling for a Want begins with short pauses, since a membership forms within a second.
+// Polling for a Postcondition begins with short pauses, since a membership forms within a second.
 // The pauses grow, and the more so the longer the members take to answer. On a busy
 // machine, each question delays corosync. A delayed link can cost a whole consensus
 // timeout.
@@ -38,27 +38,27 @@ const (
 // await waits until every member of w that takes part sees the state that w
 // describes. If the deadline passes, the error says what is missing on which
 // member. A split brain among the watched nodes ends the wait.
-func (r *run) await(ctx context.Context, w node.Want, watched ...string) error {
-	_, err := r.awaitMembers(ctx, w, watched)
+func (r *run) await(ctx context.Context, post node.Postcondition, watched ...string) error {
+	_, err := r.awaitMembers(ctx, post, watched)
 	return err
 }
 
 // awaitMembers is like await, and also returns what each member then reported about
 // quorum, by name. The deadline of w is enough for corosync's usual timeouts.
 // Members that run with longer timeouts get more time: see Runtime.MoreTime.
-func (r *run) awaitMembers(ctx context.Context, w node.Want, watched []string) (map[string]*node.Runtime, error) {
+func (r *run) awaitMembers(ctx context.Context, post node.Postcondition, watched []string) (map[string]*node.Runtime, error) {
 	names := r.Names()
-	a := &awaiting{run: r, Want: w, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]condition{}}
+	a := &awaiting{run: r, Postcondition: post, began: time.Now(), answers: map[string]*node.Runtime{}, unseen: map[string]condition{}}
 	a.stoppedAt, a.watched = map[string]time.Time{}, watched
-	left := lists.Filter(w.Members, func(m node.Member) bool {
+	left := lists.Filter(post.Members, func(m node.Member) bool {
 		return slices.Contains(names, m.Name) // the others were already offline before the operation
 	})
 
-	stop := r.ExplainWait(w.Deadline+r.MoreTime(), a.whatIsMissing)
+	stop := r.ExplainWait(post.Deadline+r.MoreTime(), a.whatIsMissing)
 	defer stop()
 
 	waited := time.Duration(0)
-	for limit := w.Deadline; limit > waited && ctx.Err() == nil; limit = w.Deadline + a.more {
+	for limit := post.Deadline; limit > waited && ctx.Err() == nil; limit = post.Deadline + a.more {
 		var err error
 		left, err = a.pollUntilReady(ctx, left, limit-waited)
 		if err != nil || len(left) == 0 {
@@ -153,10 +153,10 @@ func (a *awaiting) pollLastTime(ctx context.Context, left []node.Member) ([]node
 	return slices.DeleteFunc(left, a.seesAll), err
 }
 
-// awaiting is the state of one wait for a Want.
+// awaiting is the state of one wait for a Postcondition.
 type awaiting struct {
 	*run
-	node.Want
+	node.Postcondition
 	began     time.Time
 	watched   []string      // the members among which a split brain ends the wait
 	pollPause time.Duration // before the next poll of a single member
@@ -265,7 +265,7 @@ func (a *awaiting) reboots() bool {
 // and stops waiting for it, and isWaived is true.
 func (a *awaiting) judgeAnswer(m node.Member, rt *node.Runtime) (missing condition, isWaived bool) {
 	if a.WhatIsMissing(rt) != "" {
-		return awaitedState(a.Entry.Plan, a.Want, rt), false
+		return awaitedState(a.Entry.Plan, a.Postcondition, rt), false
 	}
 
 	fault := a.MissingConnection(m, rt)
@@ -273,7 +273,7 @@ func (a *awaiting) judgeAnswer(m node.Member, rt *node.Runtime) (missing conditi
 		return condition{}, false
 	}
 	if !a.Soft || time.Since(a.began) <= softLinks+rt.LinkTime() {
-		return awaitedConnection(a.Want, m, rt), false
+		return awaitedConnection(a.Postcondition, m, rt), false
 	}
 
 	a.WarnVerbatim(fmt.Sprintf("warning: %s: %s", m.Name, fault))
@@ -282,11 +282,11 @@ func (a *awaiting) judgeAnswer(m node.Member, rt *node.Runtime) (missing conditi
 
 // awaitMost is like await, but only for the members that run corosync. If some of these do not find
 // each other, but one of them is quorate, it only warns.
-func (r *run) awaitMost(ctx context.Context, w node.Want) error {
+func (r *run) awaitMost(ctx context.Context, post node.Postcondition) error {
 	var missing []string
 	var running []node.Member
-	seen := r.AskNodes(ctx, node.MemberNames(w.Members))
-	for _, m := range w.Members {
+	seen := r.AskNodes(ctx, node.MemberNames(post.Members))
+	for _, m := range post.Members {
 		if seen.IsRunning(m.Name) {
 			running = append(running, m)
 		} else {
@@ -294,8 +294,8 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 		}
 	}
 
-	w.Members = running
-	err := r.await(ctx, w)
+	post.Members = running
+	err := r.await(ctx, post)
 	if ctx.Err() != nil {
 		return err
 	}
@@ -315,7 +315,7 @@ func (r *run) awaitMost(ctx context.Context, w node.Want) error {
 		defer r.work.WarnOfUnjoined(missing)
 		return r.WarnInstead(ctx, err)
 	}
-	if name == "" || !w.Quorate {
+	if name == "" || !post.Quorate {
 		return err
 	}
 
@@ -337,7 +337,7 @@ func RemedyForQuorum(host string, votes int) howto.Remedy {
 			howto.Tool("-H", host, "expected", fmt.Sprint(votes))))
 }
 
-// notFormed returns the error for a Want that was not met in time. It includes the end of corosync's journal unless
+// notFormed returns the error for a Postcondition that was not met in time. It includes the end of corosync's journal unless
 // the Reporter declines that. If corosync has exited, it always does, because only the journal says why.
 func (r *run) notFormed(n node.Node, message string, missing condition) error {
 	if r.ShowsLogs() || missing == notStarted() {

@@ -8,7 +8,7 @@ import (
 
 // What is sent to each node does not grow with the number of nodes, and yet each
 // sends and gets several packets.
-func TestKnocks(t *testing.T) {
+func TestConnectivityIsChecked(t *testing.T) {
 	for _, tt := range []struct{ nodes, each int }{{2, 1}, {3, 2}, {16, 15}, {17, 5}, {32, 5}, {100, 7}, {384, 9}} {
 		got := make([]int, tt.nodes)
 		for i := range tt.nodes {

@@ -7,9 +7,9 @@ import (
 	"clusterctl/cluster/node"
 )
 
-// Signs returns what doctor reads on the machine in addition to its Facts. The key, the interfaces and the disks are sound.
-func (m *Machine) Signs() *node.Signs {
-	s := &node.Signs{Result: "success"}
+// Symptoms returns what doctor reads on the machine in addition to its Facts. The key, the interfaces and the disks are sound.
+func (m *Machine) Symptoms() *node.Symptoms {
+	s := &node.Symptoms{Result: "success"}
 	if m.File(node.KeyPath) != "" {
 		s.KeyMode, s.KeyOwner, s.KeySize = "400", "root", node.KeySize
 	}
