@@ -71,7 +71,7 @@ quorum {
 func (s *site) clusterFile(text string) string {
 	s.t.Helper()
 	path := filepath.Join(s.t.TempDir(), "prod.yaml")
-	try(s, os.WriteFile(path, []byte(text), 0o600))
+	s.try(os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -86,7 +86,7 @@ func (s *site) applyFile(code int, text string, flags ...string) applied {
 	s.t.Helper()
 	r := s.must(code, append([]string{"apply", s.clusterFile(text), "-o", "json"}, flags...)...)
 	var result applied
-	try(s, json.Unmarshal([]byte(r.out), &result))
+	s.try(json.Unmarshal([]byte(r.out), &result))
 	return result
 }
 
@@ -121,7 +121,7 @@ ls /etc/corosync/*.bak`
 // playApply runs the example for Ansible, and reports whether it says that something has changed.
 func (s *site) playApply(path string) bool {
 	s.t.Helper()
-	play := s.Command(s.t.Context(), "sh", "-c", `PATH=$1:$PATH ansible-playbook -e "cluster_file=$2" ../examples/apply.yaml`,
+	play := s.Command(s.t.Context(), "sh", "-c", `PATH=$1:$PATH ansible-playbook -e "cluster_file=$2" `+examples+"apply.yaml",
 		"sh", filepath.Dir(tool), path)
 	play.Env = append(play.Env, "LC_ALL=C.UTF-8")
 	out, err := play.CombinedOutput()

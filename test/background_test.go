@@ -22,11 +22,11 @@ func (s *site) background(args ...string) *backgroundRun {
 	s.t.Helper()
 	r := &backgroundRun{s: s, cmd: s.command(s.t.Context(), args...)}
 	r.cmd.Stderr = &r.errs
-	try(s, r.cmd.Start())
+	s.try(r.cmd.Start())
 	return r
 }
 
-func (r *backgroundRun) signal(sig syscall.Signal) { try(r.s, r.cmd.Process.Signal(sig)) }
+func (r *backgroundRun) signal(sig syscall.Signal) { r.s.try(r.cmd.Process.Signal(sig)) }
 
 func (r *backgroundRun) kill() {
 	r.signal(syscall.SIGKILL)

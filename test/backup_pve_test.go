@@ -34,7 +34,7 @@ mkdir /etc/pve/empty; head -c 300000 /dev/urandom >'/etc/pve/priv/a $name'; touc
 		t.Errorf("%v (-/etc/pve +backup):\n%s", err, diff)
 	}
 
-	try(s.site, s.Reset(t.Context())) // the shared storage and the bridge stay
+	s.try(s.Reset(t.Context())) // the shared storage and the bridge stay
 	fresh := s.readEach("cd /etc/pve && " + hashesOfPVE + "; cat priv/authorized_keys")
 	restore := []string{"--yes", "restore", file}
 	for _, n := range s.Nodes() {

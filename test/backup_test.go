@@ -41,10 +41,10 @@ func TestNodeBackupAndRestore(t *testing.T) {
 	}
 
 	s.mentions(s.must(cli.ExitFailed, "--yes", "restore", file), "still belongs to cluster prod")
-	try(s, s.Part("n1").Reset(t.Context()))
+	s.try(s.Part("n1").Reset(t.Context()))
 	s.mentions(s.must(cli.ExitFailed, "--yes", "restore", file, "n1"), "n2: this machine is up and still belongs to cluster prod")
 
-	try(s, s.Reset(t.Context()))
+	s.try(s.Reset(t.Context()))
 	if got := s.on("q1", "corosync-qnetd-tool -l; ls /var/lib/clusterctl 2>/dev/null; true"); strings.Contains(got, "prod") {
 		t.Fatalf("the arbiter is not wiped: %s", got)
 	}
@@ -92,13 +92,13 @@ func TestNodeRestorePacemaker(t *testing.T) {
 		t.Errorf("the CIB in the backup:\n%s", cib)
 	}
 
-	try(s, s.Reset(t.Context()))
+	s.try(s.Reset(t.Context()))
 	s.onEach("systemctl kill -s KILL pacemaker; systemctl stop pacemaker; touch /var/log/fenced /var/log/resources\n" + notingSBD)
 	s.each(func(n *lab.Node) error {
 		return n.WriteFile("/usr/sbin/fence_note", []byte(agents["/usr/sbin/fence_note"]), 0o755)
 	})
 	for _, name := range []string{"n1", "n3"} { // n2 lacks the agent, so its probes fail
-		try(s, s.Node(name).WriteFile("/usr/lib/ocf/resource.d/lab/Note", []byte(agents["/usr/lib/ocf/resource.d/lab/Note"]), 0o755))
+		s.try(s.Node(name).WriteFile("/usr/lib/ocf/resource.d/lab/Note", []byte(agents["/usr/lib/ocf/resource.d/lab/Note"]), 0o755))
 	}
 	t.Log(s.must(cli.ExitOK, "restore", file, "--dry-run"))
 
@@ -114,7 +114,7 @@ func TestNodeRestorePacemaker(t *testing.T) {
 	}
 
 	const slowCheck = "#!/bin/sh\nuntil [ -e /run/struck ]; do touch /run/checking; sleep 0.1; done\n"
-	try(s, s.Node("n3").WriteFile("/usr/local/bin/cibadmin", []byte(slowCheck), 0o755))
+	s.try(s.Node("n3").WriteFile("/usr/local/bin/cibadmin", []byte(slowCheck), 0o755))
 	s.midway("n3", func() error {
 		s.await("the CIB is being restored", func() bool { return s.on("n3", "ls /run/checking 2>/dev/null; true") != "" })
 		return nil
@@ -162,7 +162,7 @@ func TestNodeRestoreOnBareMachines(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 3, Links: 1, Bare: true})
 	s.must(cli.ExitOK, append(s.create(), "--prepare")...)
 	file := s.backUp()
-	try(s, s.Reset(t.Context()))
+	s.try(s.Reset(t.Context()))
 	r := s.must(cli.ExitOK, "--yes", "restore", file, "n1", "n3", "--prepare")
 	t.Log(r)
 	s.mentions(r, "n2: the node will not be restored")

@@ -29,12 +29,12 @@ func TestBenchPVEGuestID(t *testing.T) {
 		s.on(name, "pvesm add dir tank --path /srv/tank --content rootdir,backup")
 		s.startContainer(name, "--rootfs tank:0")
 		s.on(name, fmt.Sprintf("head -c %dM /dev/urandom >/srv/tank/images/200/subvol-200-disk-0.subvol/data", mib))
-		try(s.site, s.Node(name).WriteFile("/root/watch", []byte(watchContainers), 0o644))
+		s.try(s.Node(name).WriteFile("/root/watch", []byte(watchContainers), 0o644))
 		downtime := func(action func()) time.Duration {
 			s.on(name, "rm -f /run/downtime && systemd-run -q --service-type exec bash /root/watch")
 			action()
 			d, err := time.ParseDuration(strings.TrimSpace(s.on(name, "until cat /run/downtime; do sleep 0.1; done 2>/dev/null")) + "ms")
-			try(s.site, err)
+			s.try(err)
 			return d
 		}
 

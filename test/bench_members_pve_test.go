@@ -80,12 +80,12 @@ func (s *site) timeSteps(line string) time.Duration {
 	cmd := s.command(s.t.Context(), strings.Fields(line+" --yes -v")...)
 	pipe, err := cmd.StderrPipe()
 	began := time.Now()
-	try(s, err, cmd.Start())
+	s.try(err, cmd.Start())
 	for progress := bufio.NewScanner(pipe); progress.Scan(); {
 		if !strings.Contains(progress.Text(), "level=DEBUG") {
 			s.t.Logf("%5.2f s  %s", time.Since(began).Seconds(), progress.Text())
 		}
 	}
-	try(s, cmd.Wait())
+	s.try(cmd.Wait())
 	return elapsed(began)
 }

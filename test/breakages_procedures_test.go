@@ -41,7 +41,7 @@ func halfAddition() []func(*drawnCase) {
 func (c *drawnCase) copyFiles(from, to string, paths ...string) {
 	for _, file := range paths {
 		data, err := c.Node(from).ReadFile(file)
-		try(c.site, err, c.Node(to).WriteFile(file, data, 0o600))
+		c.try(err, c.Node(to).WriteFile(file, data, 0o600))
 	}
 }
 

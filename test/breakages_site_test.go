@@ -149,9 +149,9 @@ func (c *drawnCase) startWorkload() {
 		c.on(c.victim, "qm create 100 --kvm 0 --memory 32 --freeze 1 --onboot 1 --start 1")
 	case pacemakerWorkload:
 		_, cib, err := prepareShop(c.t.Context(), c.Lab)
-		try(c.site, err)
+		c.try(err)
 		cib = lab.ListInCIB(c.Nodes()[:c.size], strings.Replace(cib, `node="n3"`, `node="n1"`, 1))
-		members := &site{c.Part(c.names()...), c.t, c.home}
+		members := c.only(c.names()...)
 		members.onEach("cd /var/lib/pacemaker/cib && echo '" + cib + "' >cib.xml && chown hacluster:haclient cib.xml; systemctl -q enable --now pacemaker")
 	}
 }

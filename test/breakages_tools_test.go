@@ -120,7 +120,7 @@ sed -i 's/name: VICTIM$/name: renamed/' ` + conf)
 // letVictimLogIn gives root the logins that crm cluster init would have set up.
 func letVictimLogIn(c *drawnCase) {
 	key, err := os.ReadFile(c.Home() + "/.ssh/id_ed25519")
-	try(c.site, err, c.Node(c.victim).WriteFile("/root/.ssh/id_ed25519", key, 0o600))
+	c.try(err, c.Node(c.victim).WriteFile("/root/.ssh/id_ed25519", key, 0o600))
 	c.on(c.victim, "ssh-keyscan -t ed25519 "+strings.Join(c.names(), " ")+" >>/root/.ssh/known_hosts")
 }
 

@@ -18,7 +18,7 @@ import (
 //suite:containers 35s ci
 func TestNodeBudgets(t *testing.T) {
 	t.Parallel()
-	section, _, _ := strings.Cut(readFile(t, "../docs/dev/performance.md"), "\n## Scale")
+	section, _, _ := strings.Cut(readFile(t, root+"docs/dev/performance.md"), "\n## Scale")
 	allowed := map[string]int{}
 	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z -]+)` \\| (\\d+) \\|").FindAllStringSubmatch(section, -1) {
 		allowed[row[1]], _ = strconv.Atoi(row[2])

@@ -16,15 +16,15 @@ import (
 func (s *site) withoutNames() *site {
 	s.t.Helper()
 	s.onEach("echo '127.0.0.1 localhost' >/etc/hosts")
-	try(s, os.WriteFile(filepath.Join(s.Home(), "..", "hosts"), []byte("127.0.0.1 localhost\n"), 0o644))
+	s.try(os.WriteFile(filepath.Join(s.Home(), "..", "hosts"), []byte("127.0.0.1 localhost\n"), 0o644))
 	if out, err := s.Command(s.t.Context(), "getent", "hosts", "n1").Output(); err == nil {
 		s.t.Fatalf("n1 still resolves: %s", out)
 	}
 
 	admin := s.elsewhere()
-	try(s, os.Remove(filepath.Join(admin.home, ".ssh", "config")))
-	try(s, os.Remove(filepath.Join(admin.home, ".ssh", "known_hosts")))
-	try(s, os.Chmod(filepath.Join(admin.home, ".ssh", "id_ed25519"), 0o600))
+	s.try(os.Remove(filepath.Join(admin.home, ".ssh", "config")))
+	s.try(os.Remove(filepath.Join(admin.home, ".ssh", "known_hosts")))
+	s.try(os.Chmod(filepath.Join(admin.home, ".ssh", "id_ed25519"), 0o600))
 	return admin
 }
 
@@ -46,8 +46,8 @@ func TestNodeByAddress(t *testing.T) {
 	}
 
 	bin := t.TempDir()
-	try(s, os.Symlink(tool, filepath.Join(bin, "clusterctl")))
-	script := s.Command(t.Context(), "sh", "../examples/by-address.sh", "admin", ip("n1"), ip("n2"), ip("n3"), ip("n4"))
+	s.try(os.Symlink(tool, filepath.Join(bin, "clusterctl")))
+	script := s.Command(t.Context(), "sh", examples+"by-address.sh", "admin", ip("n1"), ip("n2"), ip("n3"), ip("n4"))
 	script.Env = append(script.Env, "HOME="+s.home, "PATH="+bin+":"+os.Getenv("PATH"))
 	out, err := script.CombinedOutput()
 	if err != nil {
@@ -69,9 +69,9 @@ func TestNodeByAddress(t *testing.T) {
 
 	// A machine needs no SSH key to reach its own address. With a key, pvecm's command line joins it.
 	n4 := s.Node("n4")
-	try(s, n4.CopyIn(tool, "/usr/local/bin/clusterctl"))
+	s.try(n4.CopyIn(tool, "/usr/local/bin/clusterctl"))
 	expect(s.on("n4", "clusterctl create solo --dry-run "+ip("n4")), "name: n4")
-	try(s, n4.CopyIn(filepath.Join(s.home, ".ssh", "id_ed25519"), "/root/.ssh/id_ed25519"))
+	s.try(n4.CopyIn(filepath.Join(s.home, ".ssh", "id_ed25519"), "/root/.ssh/id_ed25519"))
 	s.on("n4", "clusterctl --accept-new-host-keys add "+ip("n1")+" -ring0_addr "+ip("n4"))
 	s.on("n4", "clusterctl nodes")
 	expect(s.on("n1", "corosync-quorumtool -l"), "n1", "n2", "n3", "n4")

@@ -68,7 +68,7 @@ type cephSite struct {
 func newCephSite(t *testing.T) cephSite {
 	t.Helper()
 	all := newSite(t, lab.Options{Nodes: 4, Links: 1, DiskMiB: 1024, Packages: []string{"ceph-mon", "ceph-mgr", "ceph-osd", "ceph-mds"}})
-	s := cephSite{&site{all.Part("n1", "n2", "n3"), t, all.home}, all.Node("n4")}
+	s := cephSite{all.only("n1", "n2", "n3").in(t), all.Node("n4")}
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(0).String(), "--token", "5000") // Ceph starts with a burst
 	s.installCeph(all, "n1", "n2", "n3")
 	return s
@@ -90,7 +90,7 @@ func (s cephSite) installCeph(all *site, monitors ...string) {
 	}
 	// In a container a daemon often has the same pid after a boot, and Ceph 16 then takes it for the one from before.
 	s.onEach("systemctl -q mask --now ceph-crash; echo CEPH_USE_RANDOM_NONCE=1 >>/etc/default/ceph")
-	(&site{s.Part(monitors...), s.t, s.home}).onEach(startMonitor)
+	(s.only(monitors...)).onEach(startMonitor)
 	for _, name := range []string{"n1", "n2"} {
 		s.on(name, startCephDaemon("mgr", "osd 'allow *' mds 'allow *'"))
 	}
@@ -106,7 +106,7 @@ func (s cephSite) installCeph(all *site, monitors ...string) {
 func (s cephSite) ceph(args string) string {
 	s.t.Helper()
 	out, err := s.client.Run(s.t.Context(), "timeout 90 ceph "+args)
-	try(s.site, err)
+	s.try(err)
 	return out
 }
 

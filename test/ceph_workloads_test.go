@@ -48,7 +48,7 @@ func TestNodeWorkloadCephServesDuringAnUpgrade(t *testing.T) {
 	writer := s.client.Command(t.Context(), "python3", "-c", cephWriter)
 	writer.Stdout, writer.Stderr = &report, &report
 	input, err := writer.StdinPipe()
-	try(s.site, err, writer.Start())
+	s.try(err, writer.Start())
 	s.await("the first write", func() bool {
 		_, err := s.client.Run(t.Context(), "rados -p data stat object-0")
 		return err == nil
@@ -72,7 +72,7 @@ func TestNodeWorkloadCephServesDuringAnUpgrade(t *testing.T) {
 	}
 	s.wantNoout("")
 
-	try(s.site, input.Close())
+	s.try(input.Close())
 	var written, lost int
 	var longest float64
 	err = writer.Wait()
@@ -111,7 +111,7 @@ func TestNodeWorkloadCephPausesARun(t *testing.T) {
 	}
 
 	t.Log("op undo clears noout, although the node is dead by now")
-	try(s.site, s.Node("n2").Kill(t.Context()))
+	s.try(s.Node("n2").Kill(t.Context()))
 	s.expect(cli.ExitPartial, "-H n1 op undo --yes", "undo: set noout for the OSDs on n2")
 	s.wantNoout("osd.3")
 	s.awaitOut("osd.2")

@@ -35,7 +35,7 @@ type namedChange struct {
 func changesInTurn(s *site, changes []namedChange) {
 	s.must(cli.ExitOK, s.create()...)
 	for _, change := range changes {
-		isWell := s.t.Run(change.name, func(t *testing.T) { change.run(&site{s.Lab, t, s.home}) })
+		isWell := s.t.Run(change.name, func(t *testing.T) { change.run(s.in(t)) })
 		if !isWell { // the next one finds a cluster that is
 			s.createOnly(s.names()...)
 		}

@@ -22,11 +22,11 @@ import (
 func TestNodeOneLostARPReplyIsNoFault(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 2, Links: 2})
-	try(s, s.Node("n2").Drop(t.Context(), 1, 100))
+	s.try(s.Node("n2").Drop(t.Context(), 1, 100))
 	if r := s.must(cli.ExitFailed, s.create()...); !strings.Contains(r.err, "no reply to ARP or neighbor discovery") {
 		t.Errorf("with a broken cable: %v", r)
 	}
-	try(s, s.Node("n2").Drop(t.Context(), 1, 0))
+	s.try(s.Node("n2").Drop(t.Context(), 1, 0))
 
 	const dropFirstReply = `table arp lossy { chain in { type filter hook input priority 0; iifname link1 arp operation reply numgen inc mod 1000 0 counter drop; }; }`
 	for _, args := range [][]string{{"check", "n1", "n2", "--link", s.Net(1).String(), "--quick"}, s.create()} {
@@ -52,17 +52,17 @@ func (s *site) checksMore(nodes []string) {
 
 	// A place for programs cannot be found on n3, and n1 and n2 are measured; nor does multicast get to n2.
 	s.on("n3", "for d in /tmp /run /var/tmp /root; do mount --bind $d $d && mount -o remount,bind,noexec $d; done")
-	try(s, n2.Firewall(t.Context(), "ip daddr 224.0.0.0/4 drop"))
+	s.try(n2.Firewall(t.Context(), "ip daddr 224.0.0.0/4 drop"))
 	f = s.check(cli.ExitBad, "n1", "n2", "n3", "--link", s.Net(0).String(), "--transport", "udp", "--quick")
 	s.finds(f, "error multicast n2", "error unmeasured n3")
 	if len(f.Paths) != 2 || *s.path(f, 0, "n1", "n2").Multicast || !*s.path(f, 0, "n2", "n1").Multicast {
 		t.Errorf("%+v", f.Paths)
 	}
 	s.on("n3", "for d in /tmp /run /var/tmp /root; do umount $d; done")
-	try(s, n2.Firewall(t.Context()))
+	s.try(n2.Firewall(t.Context()))
 
 	// What is lost is counted.
-	try(s, n2.Drop(t.Context(), 1, 5))
+	s.try(n2.Drop(t.Context(), 1, 5))
 	f = s.check(cli.ExitBad, nodes...)
 	s.finds(f, "error packet-loss n2")
 	for _, p := range f.Paths {
@@ -74,7 +74,7 @@ func (s *site) checksMore(nodes []string) {
 			t.Errorf("%.2f %% lost of %.0f planted: %+v", p.Loss, planted, p)
 		}
 	}
-	try(s, n2.Drop(t.Context(), 1, 0))
+	s.try(n2.Drop(t.Context(), 1, 0))
 }
 
 // checksCluster checks a cluster that there is, while a node is off and an address is on another one.
@@ -88,7 +88,7 @@ func (s *site) checksCluster() {
 			t.Errorf("%+v", p)
 		}
 	}
-	try(s, n3.Kill(t.Context()))
+	s.try(n3.Kill(t.Context()))
 	s.on("n2", fmt.Sprintf("ip addr del %s/24 dev link1 && ip addr add 10.99.11.77/24 dev link1", n2.Addr(1)))
 	s.on("n1", fmt.Sprintf("ip addr add %s/32 dev lo", n2.Addr(1)))
 	f = s.check(cli.ExitBad, "-H", "n1", "--quick", "--connect-timeout", "2s")

@@ -76,7 +76,7 @@ func TestNodePVEClusterOfClusterctl(t *testing.T) {
 func (s pveSite) seesFromNode(name string, nodes int) {
 	s.t.Helper()
 	var st status.Status
-	try(s.site, json.Unmarshal([]byte(s.on(name, "clusterctl status -o json")), &st))
+	s.try(json.Unmarshal([]byte(s.on(name, "clusterctl status -o json")), &st))
 	if len(st.Problems) > 0 || len(st.Partitions) != 1 || len(st.Partitions[0]) != nodes {
 		s.t.Errorf("on %s: partitions %v, problems %v", name, st.Partitions, st.Problems)
 	}

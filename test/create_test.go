@@ -32,7 +32,7 @@ func TestNodeCreateFailsOnANode(t *testing.T) {
 		{"its disk is full", slowStop, n3.FillDisk, n3.FreeDisk, "disk is full"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			s := &site{s.Lab, t, s.home}
+			s := s.in(t)
 			s.dropIn("n3", slowStop)
 			before := s.state()
 			s.dropIn("n3", tt.dropIn)

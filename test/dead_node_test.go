@@ -45,7 +45,7 @@ func TestNodeStatusWithADeadNode(t *testing.T) {
 	}
 
 	t.Log("SSH reaches n3 only through another member, at its last address")
-	try(s, s.Node("n3").Firewall(t.Context(), "iifname link1 tcp dport 22 accept", "iifname != lo drop"))
+	s.try(s.Node("n3").Firewall(t.Context(), "iifname link1 tcp dport 22 accept", "iifname != lo drop"))
 	s.checkSplitIsReported()
 
 	s.checkDistantSplit()
@@ -86,7 +86,7 @@ func (s *site) timeStatus(code int, flags []string) time.Duration {
 
 // silenceLastNode makes n3 drop all packets, and waits until the others have dropped it.
 func (s *site) silenceLastNode() {
-	try(s, s.Node("n3").Firewall(s.t.Context(), "iifname != lo drop"))
+	s.try(s.Node("n3").Firewall(s.t.Context(), "iifname != lo drop"))
 	s.seesMembers("n1", 2)
 	s.seesMembers("n2", 2)
 	s.seesMembers("n3", 1)
@@ -97,7 +97,7 @@ func (s *site) checkDistantSplit() {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	n3 := s.Node("n3")
-	try(s, n3.Firewall(ctx, "iifname { link0, link1 } drop"), n3.Delay(ctx, 2*300*time.Millisecond))
+	s.try(n3.Firewall(ctx, "iifname { link0, link1 } drop"), n3.Delay(ctx, 2*300*time.Millisecond))
 	s.checkSplitIsReported()
 }
 

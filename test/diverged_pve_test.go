@@ -60,7 +60,7 @@ func TestNodePVEDivergedDatabase(t *testing.T) {
 			s.refusesAsDiverged("conf", "sync")
 			s.on("n1", "! systemctl -q is-active corosync && cmp /root/alone.conf /etc/corosync/corosync.conf")
 			if busy == "n1" { // with the cluster's file, only the database stands in the way
-				try(s.site, s.Node("n1").WriteFile(node.ConfPath, []byte(s.on("n2", "cat "+node.ConfPath)), 0o644))
+				s.try(s.Node("n1").WriteFile(node.ConfPath, []byte(s.on("n2", "cat "+node.ConfPath)), 0o644))
 				s.refusesAsDiverged("start", "n1")
 				s.refusesAsDiverged("start", "--all", "--accept", string(problem.CodeDiverged))
 			}
@@ -82,7 +82,7 @@ func (s pveSite) refusesAsDiverged(args ...string) {
 	var doc struct {
 		Error struct{ Problems problem.Problems }
 	}
-	try(s.site, json.Unmarshal([]byte(r.err), &doc))
+	s.try(json.Unmarshal([]byte(r.err), &doc))
 	if !doc.Error.Problems.HasCode(problem.CodeDiverged, "n1") {
 		s.t.Errorf("%v: %v", args, r)
 	}

@@ -102,7 +102,7 @@ func (s pveSite) forgetsARemovedNode() {
 printf 'vzdump: nightly\n\tschedule 21:00\n\tall 1\n\tnode n3\n\tstorage local\n' >/etc/pve/jobs.cfg
 echo 'memory: 48' >/etc/pve/local/qemu-server/100.conf
 printf 'local: 100-0\n\ttarget n2\n\tsource n3\n' >/etc/pve/replication.cfg`)
-	try(s.site, s.Node("n3").Kill(s.t.Context()))
+	s.try(s.Node("n3").Kill(s.t.Context()))
 	s.await("n3 has left", func() bool { return strings.Contains(s.on("n1", "corosync-quorumtool -s"), "Total votes:      2") })
 	s.on("n1", "pvecm delnode n3")
 	s.isPVECluster("n1", "n2")

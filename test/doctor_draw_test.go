@@ -150,7 +150,7 @@ func (c *drawnCase) restoreLogins(d printedDiagnosis) {
 	for _, cause := range d.Causes {
 		if n := c.Node(cause.Node); n != nil && strings.Contains(cause.Remedy, keys) {
 			key, err := exec.Command("ssh-keygen", "-y", "-f", c.Home()+"/.ssh/id_ed25519").Output()
-			try(c.site, err, n.WriteFile(keys, key, 0o600))
+			c.try(err, n.WriteFile(keys, key, 0o600))
 		}
 	}
 }

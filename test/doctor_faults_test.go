@@ -45,23 +45,23 @@ func on5(script string) func(*site) { return sh("n5", stop+script) }
 func cut(links ...int) func(*site) {
 	return func(s *site) {
 		for _, l := range links {
-			try(s, s.Node("n5").Cut(s.t.Context(), l))
+			s.try(s.Node("n5").Cut(s.t.Context(), l))
 		}
 	}
 }
 
-func heal(s *site) { try(s, s.Node("n5").HealAll(s.t.Context())) }
+func heal(s *site) { s.try(s.Node("n5").HealAll(s.t.Context())) }
 
 func drop(percent int, links ...int) func(*site) {
 	return func(s *site) {
 		for _, l := range links {
-			try(s, s.Node("n5").Drop(s.t.Context(), l, percent))
+			s.try(s.Node("n5").Drop(s.t.Context(), l, percent))
 		}
 	}
 }
 
 func firewall(rules ...string) func(*site) {
-	return func(s *site) { try(s, s.Node("n5").Firewall(s.t.Context(), rules...)) }
+	return func(s *site) { s.try(s.Node("n5").Firewall(s.t.Context(), rules...)) }
 }
 
 func plantedFaults() []plantedFault {
@@ -73,8 +73,8 @@ func plantedFaults() []plantedFault {
 		{name: "program gone", plant: on5("mv /usr/sbin/corosync /root"), code: "not-installed", node: "n5",
 			mend: sh("n5", "mv /root/corosync /usr/sbin; systemctl start corosync")},
 		{name: "process stopped", plant: sh("n5", "systemctl kill --signal=STOP corosync"), until: "n5 away", code: "hung", node: "n5", by: true},
-		{name: "disk full", plant: func(s *site) { try(s, s.Node("n5").FillDisk()) }, code: "disk-full", node: "n5",
-			mend: func(s *site) { try(s, s.Node("n5").FreeDisk()) }},
+		{name: "disk full", plant: func(s *site) { s.try(s.Node("n5").FillDisk()) }, code: "disk-full", node: "n5",
+			mend: func(s *site) { s.try(s.Node("n5").FreeDisk()) }},
 
 		{name: "file differs", plant: sh("n5", "sed -i '/^totem {/a max_messages: 16' "+conf), code: "config-drift", node: "n5", by: true},
 		{name: "file differs on a node that was stopped", plant: on5("sed -i '/^totem {/a max_messages: 16' " + conf), code: "config-drift", node: "n5"},
@@ -126,8 +126,8 @@ func plantedFaults() []plantedFault {
 		{name: "login refused", plant: sh("n5", "mv /root/.ssh/authorized_keys /root"), code: "auth", node: "n5", mend: sh("n5", "mv /root/authorized_keys /root/.ssh")},
 		{name: "not root", plant: func(*site) {}, code: "not-root", args: []string{"-l", "admin"}, mend: func(*site) {}},
 		{name: "node off", plant: power(false, "n5"), until: "n5 away", code: "unreachable", node: "n5", mend: power(true, "n5")},
-		{name: "clock a minute off", plant: func(s *site) { try(s, s.Node("n5").Clock(s.t.Context(), time.Minute)) }, code: "clock", node: "n5",
-			mend: func(s *site) { try(s, s.Node("n5").Clock(s.t.Context(), 0)) }},
+		{name: "clock a minute off", plant: func(s *site) { s.try(s.Node("n5").Clock(s.t.Context(), time.Minute)) }, code: "clock", node: "n5",
+			mend: func(s *site) { s.try(s.Node("n5").Clock(s.t.Context(), 0)) }},
 		{name: "lock held", plant: sh("n5", `echo '{"command":"clusterctl add n6","user":"eve","host":"pc"}' >/var/lib/clusterctl/holder
 setsid flock /var/lib/clusterctl/lock sleep 600 >/dev/null 2>&1 </dev/null & echo $! >/root/holder; sleep 0.2`), code: "held", node: "n5",
 			mend: sh("n5", "kill -- -$(cat /root/holder); rm /var/lib/clusterctl/holder")},
@@ -234,13 +234,13 @@ func plantAll(t *testing.T, faults []plantedFault) (named int) {
 	}
 	for _, f := range faults {
 		ok := t.Run(f.name, func(t *testing.T) {
-			s := &site{s.Lab, t, s.home}
+			s := s.in(t)
 			if f.score(s) {
 				named++
 			}
 		})
 		if !ok { // the next one finds a cluster that is well, whatever became of this one
-			try(s, s.Reset(t.Context()))
+			s.try(s.Reset(t.Context()))
 			s.form()
 		}
 	}

@@ -27,14 +27,14 @@ func (c *drawnCase) record(repair []printedCommand) {
 	}
 
 	program, err := recorder()
-	try(c.site, err)
+	c.try(err)
 	file := filepath.Join(c.t.TempDir(), "answers")
 	if out, err := c.Command(c.t.Context(), program, append([]string{file}, c.names()...)...).CombinedOutput(); err != nil {
 		c.t.Fatalf("record: %v\n%s", err, out)
 	}
 
 	r, err := recording.Load(file)
-	try(c.site, err)
+	c.try(err)
 	r.Source, r.Codes = c.String(), strings.Fields(c.breakage.codes)
 	for _, command := range repair {
 		r.Repair = append(r.Repair, command.Args)
@@ -42,7 +42,7 @@ func (c *drawnCase) record(repair []printedCommand) {
 	c.t.Cleanup(func() {
 		if !c.t.Failed() {
 			name := regexp.MustCompile(`\W+`).ReplaceAllString(strings.ToLower(c.breakage.name+" "+c.workload), "-")
-			try(c.site, r.Save(filepath.Join(*recordTo, name+".json.gz")))
+			c.try(r.Save(filepath.Join(*recordTo, name+".json.gz")))
 		}
 	})
 }
@@ -55,9 +55,9 @@ func (s *site) recordScene(scene recording.Scene) {
 	}
 
 	program, err := recorder()
-	try(s, err)
+	s.try(err)
 	file := filepath.Join(*recordTo, "pve", string(scene)+".json.gz")
 	out, err := s.Command(s.t.Context(), program, "-scene", string(scene), file).CombinedOutput()
 	s.t.Logf("%s:\n%s", scene, out)
-	try(s, err)
+	s.try(err)
 }

@@ -206,7 +206,7 @@ func TestNodeTheWorkOfAnUnfencedNodeIsDown(t *testing.T) {
 	}
 
 	c.on("n2", nftRule("output", "meta l4proto udp udp dport != 5405 reject"))
-	try(c.site, c.Node("n1").Kill(t.Context()))
+	c.try(c.Node("n1").Kill(t.Context()))
 	c.await("the shop is reported as down", func() bool {
 		return slices.ContainsFunc(c.status().Impact, func(i cluster.Impact) bool { return i.ID == "shop" && i.Node == "n1" })
 	})

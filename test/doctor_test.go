@@ -37,7 +37,8 @@ const (
 	stop = "systemctl stop corosync; "
 )
 
-func try(s *site, errs ...error) {
+// try ends the test if one of the errors is not nil.
+func (s *site) try(errs ...error) {
 	s.t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		s.t.Fatal(err)
@@ -48,9 +49,9 @@ func power(on bool, nodes ...string) func(*site) {
 	return func(s *site) {
 		for _, n := range nodes {
 			if on {
-				try(s, s.Node(n).Boot(s.t.Context()))
+				s.try(s.Node(n).Boot(s.t.Context()))
 			} else {
-				try(s, s.Node(n).Kill(s.t.Context()))
+				s.try(s.Node(n).Kill(s.t.Context()))
 			}
 		}
 	}

@@ -46,7 +46,7 @@ func (s pveSite) recoveryWays(args ...string) map[string]risk.RecoveryWay {
 		Plan struct{ Recoveries []risk.Recovery }
 	}
 	out := s.must(cli.ExitOK, append([]string{"drain", "--offline", "--dry-run", "-o", "json"}, args...)...)
-	try(s.site, json.Unmarshal([]byte(out.out), &doc))
+	s.try(json.Unmarshal([]byte(out.out), &doc))
 	ways := map[string]risk.RecoveryWay{}
 	for _, g := range doc.Plan.Recoveries {
 		ways[g.ID] = g.Way
@@ -57,8 +57,8 @@ func (s pveSite) recoveryWays(args ...string) map[string]risk.RecoveryWay {
 // powerFail also unplugs the node, because the network stack of a container that was killed keeps answering.
 func (s pveSite) powerFail(name string) {
 	s.t.Helper()
-	try(s.site, s.Node(name).Kill(s.t.Context()))
-	try(s.site, s.Node(name).CutAll(s.t.Context()))
+	s.try(s.Node(name).Kill(s.t.Context()))
+	s.try(s.Node(name).CutAll(s.t.Context()))
 }
 
 func (s pveSite) awaitN3Offline() {
@@ -103,8 +103,8 @@ func TestNodePVEGuestsOfADeadNodeAreRecovered(t *testing.T) {
 	s.hasGuests(survivors, homes, 100, 101, 102)
 	recovered := []counter{s.awaitCounting("n2", 101), s.awaitCounting("n2", 102)}
 
-	try(s.site, s.Node("n3").HealAll(t.Context()))
-	try(s.site, s.Node("n3").Boot(t.Context()))
+	s.try(s.Node("n3").HealAll(t.Context()))
+	s.try(s.Node("n3").Boot(t.Context()))
 	s.await("n3 has started its guests", func() bool { return s.on("n3", "systemctl is-active pve-guests; true") == "active\n" })
 	s.hasGuests(all, homes, 100, 101, 102, 103)
 	s.on("n3", "mkdir -p /dev/zvol && ln -sfn /tank /dev/zvol/tank")
@@ -149,8 +149,8 @@ func TestNodePVERecoveredGuestsKeepWhatTheyLeftBehind(t *testing.T) {
 	s.mentions(s.run(cli.ExitOK, "--yes", "drain", "n3", "--offline", "--from-replica", "--to", "n2"), "vm-100-cloudinit")
 	s.on("n2", "! grep local: /etc/pve/replication.cfg && ! ls /tank/*@*")
 
-	try(s.site, s.Node("n3").HealAll(t.Context()))
-	try(s.site, s.Node("n3").Boot(t.Context()))
+	s.try(s.Node("n3").HealAll(t.Context()))
+	s.try(s.Node("n3").Boot(t.Context()))
 	s.await("n3 has started its guests", func() bool { return s.on("n3", "systemctl is-active pve-guests; true") == "active\n" })
 	s.on("n3", "mkdir -p /dev/zvol && ln -sfn /tank /dev/zvol/tank")
 	s.on("n2", "qm migrate 103 n3")
@@ -201,7 +201,7 @@ func TestNodePVEOnlyGuestsThatAreDownAreRecovered(t *testing.T) {
 	}
 
 	s.step("cut off from corosync", func(s pveSite) {
-		try(s.site, s.Node("n3").Cut(s.t.Context(), 1))
+		s.try(s.Node("n3").Cut(s.t.Context(), 1))
 		s.awaitN3Offline()
 		isRefused(s)
 	})

@@ -29,20 +29,20 @@ func (s *site) tellsOf(h cluster.EventHistory, cause, node string) {
 // followEvents starts events --follow. end interrupts it, and checks that it exits with 0.
 func (s *site) followEvents() (output func() string, end func()) {
 	out, err := os.Create(filepath.Join(s.t.TempDir(), "out"))
-	try(s, err)
+	s.try(err)
 	cmd := s.command(s.t.Context(), "-H", "n3", "events", "--follow", "--connect-timeout", "2s")
 	cmd.Stdout, cmd.Stderr = out, out
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt) // see midway
 	err = cmd.Start()
 	signal.Stop(interrupts)
-	try(s, err, out.Close())
+	s.try(err, out.Close())
 	output = func() string {
 		text, _ := os.ReadFile(out.Name())
 		return string(text)
 	}
 	return output, func() {
-		try(s, cmd.Process.Signal(os.Interrupt))
+		s.try(cmd.Process.Signal(os.Interrupt))
 		if err := cmd.Wait(); err != nil {
 			s.t.Errorf("after Ctrl-C: %v", err)
 		}
@@ -66,19 +66,19 @@ func TestNodeEvents(t *testing.T) {
 	s.awaitWhole(2)
 
 	s.on("n3", "journalctl --sync")
-	try(s, s.Node("n3").Kill(t.Context()))
+	s.try(s.Node("n3").Kill(t.Context()))
 	s.seesMembers("n1", 2)
 	if h := s.history(); !slices.ContainsFunc(h.Gaps, func(g cluster.Gap) bool { return g.Node == "n3" && g.To.Equal(h.Until) }) {
 		t.Errorf("the node that is down has no gap: %+v", h.Gaps)
 	}
-	try(s, s.Node("n3").Boot(t.Context()))
+	s.try(s.Node("n3").Boot(t.Context()))
 	s.awaitWhole(2)
 	s.await("events --follow reads n3 again", func() bool { return strings.Contains(followed(), "power-or-reset  n3") })
 	endFollowing()
 	manual.Check(t, "docs/logs.md", "clusterctl events", s.ctl("events").out)
 	s.await("doctor mentions what can come back", func() bool { return strings.Contains(s.ctl("doctor", "-v").out, "incidents that may recur") })
 
-	try(s, s.Node("n2").Clock(t.Context(), time.Minute))
+	s.try(s.Node("n2").Clock(t.Context(), time.Minute))
 	s.onEach("systemctl stop corosync")
 	h := s.history()
 	s.tellsOf(h, "operation", "n1")

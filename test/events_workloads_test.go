@@ -26,7 +26,7 @@ func (s *site) filtered(says string, nodes []string, plant, provoke func()) {
 			return strings.Contains(i.Message, says)
 		})
 	})
-	try(s, s.Node("n3").Firewall(s.t.Context()))
+	s.try(s.Node("n3").Firewall(s.t.Context()))
 	s.awaitWhole(1)
 	incidents := slices.DeleteFunc(s.history("--since", since).Incidents, func(i cluster.Incident) bool {
 		return i.Cause == "frozen" // a busy machine does that
@@ -49,7 +49,7 @@ func TestNodeWorkloadEventsOfPacketFilters(t *testing.T) {
 			t.Log(s.ctl("events", "--all").out)
 		}
 	}()
-	filter := func(rule string) func() { return func() { try(s, s.Node("n3").Firewall(t.Context(), rule)) } }
+	filter := func(rule string) func() { return func() { s.try(s.Node("n3").Firewall(t.Context(), rule)) } }
 
 	s.filtered("n2 could reach both nodes", []string{"n1", "n3"}, filter("ip saddr "+s.Node("n1").Addr(0).String()+" drop"), func() {})
 

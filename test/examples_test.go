@@ -25,7 +25,7 @@ func TestNodeExamplePacemaker(t *testing.T) {
 	s.onEach("systemctl is-active pacemaker && systemctl is-enabled pacemaker && crm_mon -1 | grep -q 'Online: \\[ n1 n2 n3 \\]'")
 	s.typed(cli.ExitOK, create+" --prepare --if-missing")
 
-	s.each(func(n *lab.Node) error { return n.CopyIn("testdata/pacemaker/fence_note", "/usr/sbin/fence_note") })
+	s.each(func(n *lab.Node) error { return n.CopyIn(testdata+"pacemaker/fence_note", "/usr/sbin/fence_note") })
 	s.onEach("chmod 755 /usr/sbin/fence_note")
 	s.on("n1", `cibadmin -C -o resources -X '<primitive id="fence" class="stonith" type="fence_note">
 <instance_attributes id="fence-options"><nvpair id="fence-hosts" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes>
@@ -44,7 +44,7 @@ func TestNodeExampleRollback(t *testing.T) {
 	s.typed(cli.ExitOK, "create prod n1 n2 n3 --link 10.99.10.0/24")
 	const settings = "grep -v config_version /etc/corosync/corosync.conf"
 	before := s.readEach(settings)
-	try(s, s.Node("n3").Firewall(t.Context(), "udp dport 5406 drop"))
+	s.try(s.Node("n3").Firewall(t.Context(), "udp dport 5406 drop"))
 	failed := s.typed(cli.ExitFailed, "link add 1 10.99.11.0/24")
 	if diff := cmp.Diff(before, s.readEach(settings)); diff != "" {
 		t.Errorf("not as before (-before +after):\n%s", diff)

@@ -51,15 +51,15 @@ func (s *site) client(script string) string {
 // crash lets a node fail, and waits until Pacemaker has done all that it can.
 func (s *site) crash(name string) {
 	s.t.Helper()
-	try(s, errors.Join(s.Node(name).CutAll(s.t.Context()), s.Node(name).Kill(s.t.Context())))
+	s.try(errors.Join(s.Node(name).CutAll(s.t.Context()), s.Node(name).Kill(s.t.Context())))
 	s.await(name+" is fenced", func() bool { return strings.Contains(s.on("n1", "crm_mon -1 | grep OFFLINE: ; true"), name) })
 	s.awaitServices()
 }
 
 func (s *site) bootAfterCrash(name string) {
 	s.t.Helper()
-	if try(s, s.Node(name).HealAll(s.t.Context())); s.Node(name).State() == lab.Off {
-		try(s, s.Node(name).Boot(s.t.Context()))
+	if s.try(s.Node(name).HealAll(s.t.Context())); s.Node(name).State() == lab.Off {
+		s.try(s.Node(name).Boot(s.t.Context()))
 	}
 	s.await(name+" is back", func() bool { return s.ctl("start", "--all", "--wait").code == cli.ExitOK })
 	s.awaitServices()

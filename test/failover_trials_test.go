@@ -58,7 +58,7 @@ func TestNodeWorkloadFailovers(t *testing.T) {
 		clusters.Go(func() {
 			for i := range next {
 				t.Run(cases[i].name, func(t *testing.T) {
-					part := &site{whole.Part(machines...), t, whole.home}
+					part := whole.only(machines...).in(t)
 					s := newFailoverSite(part.elsewhere(), cases[i], fmt.Sprintf("10.99.11.%d", 100+i))
 					s.setUp()
 					s.compareWithCrash(i >= len(failedFailovers))
@@ -105,13 +105,13 @@ func newFailoverSite(part *site, c failoverCase, vip string) *failoverSite {
 	if c.threeNodes {
 		s.members = names
 	}
-	s.prelude = readFile(s.t, "testdata/pacemaker/failover.sh") +
+	s.prelude = readFile(s.t, testdata+"pacemaker/failover.sh") +
 		fmt.Sprintf("ACTIVE=%s STANDBY=%s THIRD=%s MEMBERS=%q\n", names[0], names[1], names[2], strings.Join(s.members, " ")) +
 		fmt.Sprintf("VIP=%s SHARED=%s/%s BMC_LOGIN='username=%s password=%s'\n", vip, lab.SharedDir, c.name, lab.BMCUser, lab.BMCPassword)
-	try(part, s.Reset(s.t.Context()))
+	part.try(s.Reset(s.t.Context()))
 	for _, name := range s.members {
 		bmc, err := s.Node(name).StartBMC(s.t.Context())
-		try(part, err)
+		part.try(err)
 		s.prelude += fmt.Sprintf("BMC_%s=%s\n", name, bmc.Addr())
 	}
 	return s
@@ -156,15 +156,15 @@ func (s *failoverSite) setUp() {
 	for _, command := range s.c.commands {
 		s.must(cli.ExitOK, strings.Fields(strings.ReplaceAll(command, "$THIRD", s.third.Name()))...)
 	}
-	try(s.site, s.run(s.active, "begin_cib\n"+s.c.configure+"\nend_cib"))
+	s.try(s.run(s.active, "begin_cib\n"+s.c.configure+"\nend_cib"))
 	for _, name := range s.members {
-		try(s.site, s.run(s.Node(name), "start_pacemaker"))
+		s.try(s.run(s.Node(name), "start_pacemaker"))
 	}
 	s.awaitScript(s.active, "ip address | grep -w $VIP; is_idle")
 
-	try(s.site, s.run(s.standby, s.c.standby), s.run(s.third, s.c.third))
+	s.try(s.run(s.standby, s.c.standby), s.run(s.third, s.c.third))
 	if s.c.unplugged {
-		try(s.site, s.standby.Cut(s.t.Context(), 1))
+		s.try(s.standby.Cut(s.t.Context(), 1))
 	}
 	s.awaitScript(s.standby, s.c.ready+"\nis_idle; crm_resource --locate --resource vip | grep -w $ACTIVE")
 	s.awaitScript(s.third, s.c.client)
@@ -204,7 +204,7 @@ func (s *failoverSite) checkDiagnosis(isSound bool) {
 
 // crash is a kernel panic: the node falls silent, and its power stays on. It reports whether the service comes back.
 func (s *failoverSite) crash() bool {
-	try(s.site, s.active.Freeze(s.t.Context()), s.active.CutAll(s.t.Context()))
+	s.try(s.active.Freeze(s.t.Context()), s.active.CutAll(s.t.Context()))
 	s.awaitScript(s.standby, s.c.noticed+"\nhas_reacted")
 	err := s.run(s.third, fmt.Sprintf("%[1]s || %[1]s || %[1]s", s.c.client))
 	s.t.Logf("after the crash:\n%s\nthe client's error: %v", s.pacemakerStatus(), err)

@@ -58,13 +58,13 @@ func newBMCSite(t *testing.T) bmcSite {
 	t.Helper()
 	s := newSite(t, bmcLab)
 	bmcs, err := startWithBMCs(t.Context(), s.Lab)
-	try(s, err)
+	s.try(err)
 	s.awaitServices()
 	return bmcSite{s, bmcs}
 }
 
 func (s bmcSite) step(name string, test func(bmcSite)) {
-	s.t.Run(name, func(t *testing.T) { test(bmcSite{&site{s.Lab, t, s.home}, s.bmcs}) })
+	s.t.Run(name, func(t *testing.T) { test(bmcSite{s.in(t), s.bmcs}) })
 }
 
 // servesShop reports whether a client gets an answer from one of the nodes.

@@ -17,7 +17,7 @@ func (s bmcSite) staysDownUntil(fail func(context.Context) error, remedy func())
 	s.t.Helper()
 	s.await("n3 serves the shop", func() bool { return s.servesShop("n3") })
 	s.on("n1", "stonith_admin --history '*' --cleanup")
-	try(s.site, fail(s.t.Context()))
+	s.try(fail(s.t.Context()))
 	s.awaitFencing("failed")
 	if s.servesShop(s.names()...) {
 		s.t.Fatal("the shop answers, against the forecast")
@@ -51,7 +51,7 @@ func TestNodeFencingThatFails(t *testing.T) {
 	s.awaitYes("node", "n3")
 	s.doctorSaysHealthy()
 	s.step("the password has changed", func(s bmcSite) {
-		try(s.site, bmc.SetPassword(t.Context(), "an&other<1"))
+		s.try(bmc.SetPassword(t.Context(), "an&other<1"))
 		s.mentions(s.must(cli.ExitBad, "whatif", "node", "n3"), "cannot log in to fence device bmc-n3", "password")
 		s.mentions(s.must(cli.ExitBad, "doctor"), "[cannot-fence]", "n3 cannot be fenced")
 		s.typed(cli.ExitBad, "whatif")
@@ -72,7 +72,7 @@ func TestNodeFencingThatFails(t *testing.T) {
 	})
 	s.step("the BMC loses power with its node", func(s bmcSite) {
 		pdu, err := s.StartFencing(s.t.Context())
-		try(s.site, err)
+		s.try(err)
 		defer pdu.Stop()
 		s.addDevice("pdu", lab.FenceAgent, "pcmk_host_list=n3")
 		s.setLevels("n3", "bmc-n3", "pdu")
@@ -80,7 +80,7 @@ func TestNodeFencingThatFails(t *testing.T) {
 		s.setLevels("n3", "bmc-n3")
 		s.awaitYes("node", "n3")
 		s.mentions(s.must(cli.ExitBad, "whatif", "power", "n3"), "BMC would lose power as well", "a PDU or sbd", "power-loss:n3")
-		try(s.site, bmc.CutPower(s.t.Context()))
+		s.try(bmc.CutPower(s.t.Context()))
 		s.staysDownUntil(n3.Kill, func() { s.setLevels("n3", "bmc-n3", "pdu") })
 	})
 }

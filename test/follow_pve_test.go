@@ -105,7 +105,7 @@ func (s pveSite) followDoctor(at, subject string, way direction) (hasActed bool)
 		}
 		hasActed = true
 		if s.Node(subject).State() == lab.Off && way == inward { // "Bring it back online"
-			try(s.site, s.Node(subject).Boot(s.t.Context()))
+			s.try(s.Node(subject).Boot(s.t.Context()))
 			s.awaitWritable(subject)
 			continue
 		}

@@ -53,7 +53,7 @@ func checkFinds(code problem.Code) func(*site) {
 func startBehindBrokenSwitch(s *site) {
 	lose := func(percent int) {
 		for link := range 2 {
-			try(s, s.Node("n3").Drop(s.t.Context(), link, percent))
+			s.try(s.Node("n3").Drop(s.t.Context(), link, percent))
 		}
 	}
 	lose(100)
@@ -76,11 +76,11 @@ func plainStates() []brokenState {
 		{name: "key deleted on a member, another node stopped", plant: both(sh("n2", "rm /etc/corosync/authkey"), sh("n3", stop))},
 		{name: "two different edits, not loaded", plant: both(sh("n1", bump+addSetting), sh("n2", bump))},
 		{name: "split brain behind a firewall", person: sh("n3", stop+"nft flush ruleset"), plant: both(
-			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) }, awaiting("n3 away"),
+			func(s *site) { s.try(s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) }, awaiting("n3 away"),
 			func(s *site) { s.await("n3 is alone", func() bool { return s.membersOf("n3").Nodes == 1 }) },
 			sh("n3", "corosync-quorumtool -e 1"))},
 		{name: "firewall on a stopped node", plant: both(sh("n3", stop), awaiting("n3 away"),
-			func(s *site) { try(s, s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) })},
+			func(s *site) { s.try(s.Node("n3").Firewall(s.t.Context(), "udp dport 5405-5412 drop")) })},
 		{name: "firewall in both directions on a running node", plant: both(
 			dropOnN3("input", "saddr"), dropOnN3("output", "daddr"), awaiting("n3 away"),
 			func(s *site) { s.await("n3 is alone", func() bool { return s.membersOf("n3").Nodes == 1 }) }, checkFinds(problem.CodeFirewall))},
@@ -89,13 +89,13 @@ func plainStates() []brokenState {
 		{name: "outgoing firewall on a stopped node", plant: both(sh("n3", stop), awaiting("n3 away"),
 			dropOnN3("output", "daddr"), checkFinds(problem.CodeFirewall))},
 		{name: "firewall that blocks one peer", plant: both(sh("n3", stop), awaiting("n3 away"), func(s *site) {
-			try(s, s.Node("n3").Firewall(s.t.Context(), "tcp dport 23 jump { drop; }",
+			s.try(s.Node("n3").Firewall(s.t.Context(), "tcp dport 23 jump { drop; }",
 				"ip saddr { 10.99.10.12, 10.99.11.12 } accept", "udp dport 5405-5406 drop"))
 			s.mentions(s.shows(cli.ExitBad, "doctor"), "ip saddr 10.99.10.11 udp")
 		})},
 		{name: "stateful firewall that knet gets through", plant: both(sh("n3", stop), awaiting("n3 away"), func(s *site) {
-			try(s, s.Node("n3").Firewall(s.t.Context(), "ct state established accept", "udp dport 5405-5412 drop"))
-			s.t.Cleanup(func() { try(s, s.Node("n3").Firewall(context.WithoutCancel(s.t.Context()))) })
+			s.try(s.Node("n3").Firewall(s.t.Context(), "ct state established accept", "udp dport 5405-5412 drop"))
+			s.t.Cleanup(func() { s.try(s.Node("n3").Firewall(context.WithoutCancel(s.t.Context()))) })
 		})},
 		{name: "start behind a broken switch", plant: both(sh("n3", stop), awaiting("n3 away"), startBehindBrokenSwitch)},
 		{name: "a member runs a newer file, another node stopped", plant: both(
@@ -138,9 +138,9 @@ func TestNodeAScriptFollowsTheAdvice(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
 	s.form()
 	for _, state := range plainStates() {
-		isRepaired := t.Run(state.name, func(t *testing.T) { state.isRepairedOn(&site{s.Lab, t, s.home}) })
+		isRepaired := t.Run(state.name, func(t *testing.T) { state.isRepairedOn(s.in(t)) })
 		if !isRepaired || len(s.status().Nodes) < 3 { // the advice may be to finish a removal
-			try(s, s.Reset(t.Context()))
+			s.try(s.Reset(t.Context()))
 			s.form()
 		}
 	}
@@ -155,7 +155,7 @@ func TestNodeAScriptFollowsTheAdviceWithPacemaker(t *testing.T) {
 			s := fencedSite(t, lab.Options{Nodes: 3, Links: 2})
 			for isRepaired := true; isRepaired && len(states) > 0; states = states[1:] {
 				isRepaired = t.Run(states[0].name, func(t *testing.T) {
-					s := &site{s.Lab, t, s.home}
+					s := s.in(t)
 					states[0].isRepairedOn(s)
 					s.checkUnharmed()
 				})

@@ -40,7 +40,7 @@ func TestNodeWorkloadForecastsOfAPair(t *testing.T) {
 		s.on(name, "install -o hacluster -g haclient -m 600 /dev/stdin /var/lib/pacemaker/cib/cib.xml <<'END'\n"+cib+"\nEND")
 	}
 	fencing, err := s.StartFencing(t.Context())
-	try(s, err)
+	s.try(err)
 	t.Cleanup(fencing.Stop)
 	s.must(cli.ExitOK, "start", "--all", "--wait")
 	s.awaitServer("n1")
@@ -57,7 +57,7 @@ func TestNodeWorkloadForecastsOfAPair(t *testing.T) {
 		{"corosync-qdevice has exited on the standby", (*site).namesTheStoppedQdevice},
 		{"nginx does not start with that mistake", (*site).losesNginxInAMove},
 	} {
-		t.Run(part.name, func(t *testing.T) { part.run(&site{s.Lab, t, s.home}) })
+		t.Run(part.name, func(t *testing.T) { part.run(s.in(t)) })
 	}
 }
 

@@ -23,7 +23,7 @@ func TestNodeGettingStarted(t *testing.T) {
 	for _, example := range manual.Examples(t, "docs/getting-started.md") {
 		want := cli.ExitOK
 		if example.Heading == lossHeading && !hasLostNode {
-			try(s, s.Node("n3").Kill(t.Context()))
+			s.try(s.Node("n3").Kill(t.Context()))
 			s.seesMembers("n1", 3)
 			hasLostNode = true
 			want = cli.ExitBad

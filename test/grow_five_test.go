@@ -35,7 +35,7 @@ func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 		growth{[]string{"add", "n2"}, []string{"n1", "n2"}},
 	)
 	t.Run("expected", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.must(cli.ExitOK, "-H", "n1", "conf", "set", "quorum.two_node", "1")
 		s.must(cli.ExitUsage, "-H", "n1", "expected", "3")           // nobody to ask
 		s.must(cli.ExitFailed, "-H", "n1", "expected", "1", "--yes") // fewer than there are
@@ -46,7 +46,7 @@ func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 		s.must(cli.ExitOK, "-H", "n1", "expected", "2", "--yes")
 	})
 	t.Run("a removed node is not mistaken for a member", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.must(cli.ExitFailed, "-H", "n3", "status") // it is in no cluster
 		s.must(cli.ExitOK, "-H", "n1", "add", "n3", "--if-missing")
 		before := s.conf("n1")
@@ -74,7 +74,7 @@ func (s *site) failedAdds() {
 			func() error { return errors.Join(n4.Heal(t.Context(), 0), n4.Heal(t.Context(), 1)) }, cli.ExitFailed},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			s := &site{s.Lab, t, s.home}
+			s := s.in(t)
 			fresh := s.state()["n4"]
 			before := s.on("n1", "cat /etc/corosync/corosync.conf")
 			watchers := s.watch(three...)

@@ -108,7 +108,7 @@ func (w *watcher) whole(t *testing.T, votes int) {
 // each node's own tools: one file, one version, all connected. These nodes have no fencing, so not even a pair gets two_node.
 func (s *site) together(t *testing.T, names ...string) {
 	t.Helper()
-	s = &site{s.Lab, t, s.home}
+	s = s.in(t)
 	st := s.goodStatus("-H", names[0])
 	if len(st.Nodes) != len(names) || len(st.Partitions) != 1 || len(st.Partitions[0]) != len(names) || st.Quorum.TotalVotes != len(names) || st.Quorum.ExpectedVotes != len(names) {
 		t.Errorf("status: %+v", st)
@@ -158,7 +158,7 @@ func TestNodeGrowAndShrink(t *testing.T) {
 	rest := []string{"n1", "n2"}
 	s.growsAndShrinks(comments, growth{[]string{"delnode", "n3"}, rest})
 	t.Run("a removed node comes back with its old files", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.comesBackAlone("n3", old, rest...)
 	})
 	s.growsAndShrinks(comments, growth{[]string{"add", "n4"}, []string{"n1", "n2", "n4"}})
@@ -174,7 +174,7 @@ func (s *site) growsAndShrinks(comments []string, steps ...growth) {
 	}
 	for _, step := range steps {
 		s.t.Run(strings.Join(step.args, " "), func(t *testing.T) {
-			s := &site{s.Lab, t, s.home}
+			s := s.in(t)
 			watchers := s.watch(members...)
 			s.must(cli.ExitOK, append([]string{"-H", "n1"}, step.args...)...)
 			for _, w := range watchers {

@@ -107,7 +107,7 @@ func counterDisk() []byte {
 func (s pveSite) prepareVM(node string, id int, storage string, options ...string) string {
 	s.t.Helper()
 	volume := fmt.Sprintf("%d/vm-%[1]d-disk-0.raw", id)
-	try(s.site, s.Node(node).WriteFile(storageDirs[storage]+"/images/"+volume, counterDisk(), 0o640))
+	s.try(s.Node(node).WriteFile(storageDirs[storage]+"/images/"+volume, counterDisk(), 0o640))
 	return fmt.Sprintf("qm create %d --kvm 0 --memory 48 --virtio0 %s:%s --boot order=virtio0 --net0 virtio,bridge=vmbr0 --start 1 %s",
 		id, storage, volume, strings.Join(options, " "))
 }
@@ -120,7 +120,7 @@ func (s pveSite) awaitCounting(node string, id int) counter {
 		before := last
 		var err error
 		last, err = readCounter(s.Node(node), id)
-		try(s.site, err)
+		s.try(err)
 		return before.boot != 0 && last.boot == before.boot && last.ticks > before.ticks
 	})
 	return last
@@ -184,7 +184,7 @@ wait
 func (s pveSite) startContainer(node string, options ...string) {
 	s.t.Helper()
 	const id = 200
-	try(s.site, s.Node(node).WriteFile("/root/template/sbin/init", []byte(containerInit), 0o755))
+	s.try(s.Node(node).WriteFile("/root/template/sbin/init", []byte(containerInit), 0o755))
 	s.on(node, fmt.Sprintf(`set -e
 cd /root/template
 mkdir -p bin dev etc proc sys

@@ -31,9 +31,9 @@ func TestNodePVEHARules(t *testing.T) {
 	s.on("n1", "qm create 102 && ha-manager add vm:100 && ha-manager add vm:101 && ha-manager add vm:102 --state stopped")
 
 	s.part("the recorded schema is that of the programs", func(s guestSite) {
-		const dir = "../cluster/workload/pve/testdata/ha/"
+		const dir = root + "cluster/workload/pve/testdata/ha/"
 		recorded, err := os.ReadFile(dir + "schema.txt")
-		try(s.site, errors.Join(err, s.Node("n1").CopyIn(dir+"schema.pl", "/root/schema.pl")))
+		s.try(errors.Join(err, s.Node("n1").CopyIn(dir+"schema.pl", "/root/schema.pl")))
 		if diff := cmp.Diff(string(recorded), s.on("n1", "perl /root/schema.pl")); diff != "" {
 			s.t.Errorf("update schema.txt, and the tables that its test names:\n%s", diff)
 		}
@@ -69,7 +69,7 @@ printf '\nresource-affinity: lone\n\taffinity negative\n\tresources vm:101\n' >>
 		s.mentions(s.ctl("doctor"), "HA ignores HA rule lone")
 
 		// If n1 is the master, the recovery takes longer than one await allows.
-		try(s.site, errors.Join(s.Node("n1").CutAll(t.Context()), s.Node("n1").Kill(t.Context())))
+		s.try(errors.Join(s.Node("n1").CutAll(t.Context()), s.Node("n1").Kill(t.Context())))
 		s.await("n1 has been silent for 100 s", func() bool {
 			return s.on("n2", "find /etc/pve/nodes/n1/lrm_status ! -newermt '100 seconds ago'") != ""
 		})

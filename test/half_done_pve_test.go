@@ -90,13 +90,13 @@ printf '[Service]\nExecStartPre=\n' | install -D -m 644 /dev/stdin /etc/systemd/
 	s.interrupt("n3", checkGuests, []manualStep{
 		{name: "migrate", do: onNode("n3", "mv /etc/pve/local/qemu-server/100.conf /etc/pve/nodes/n2/qemu-server/")},
 		{name: "power-off", do: func(s pveSite) {
-			try(s.site, s.Node("n3").Kill(s.t.Context()))
+			s.try(s.Node("n3").Kill(s.t.Context()))
 			s.await("n3 has left", func() bool { return strings.Contains(s.on("n1", "corosync-quorumtool -s"), "Total votes:      2") })
 			s.on("n1", "mv /etc/pve/nodes/n3/qemu-server/102.conf /etc/pve/nodes/n2/qemu-server/") // n3 does not learn of that
 		}},
 		{name: "delnode", do: onNode("n1", "pvecm delnode n3")},
 		{name: "power-on", at: "n3", do: func(s pveSite) { // the manual forbids it
-			try(s.site, s.Node("n3").Boot(s.t.Context()))
+			s.try(s.Node("n3").Boot(s.t.Context()))
 			s.on("n3", "systemctl -q enable --runtime pve-guests && systemctl start --no-block multi-user.target")
 			s.await("pve-guests waits for quorum", func() bool {
 				return strings.Contains(s.on("n3", "journalctl -b -u pve-guests"), "waiting for quorum")
@@ -114,7 +114,7 @@ func (s pveSite) interrupt(name string, checkGuests func(pveSite), steps []manua
 	for i, last := range steps {
 		for _, way := range []direction{inward, outward} {
 			s.t.Run(last.name+"-"+string(way), func(t *testing.T) {
-				s := pveSite{&site{s.Lab, t, s.home}}
+				s := pveSite{s.in(t)}
 				if !isFresh {
 					s.restoreState()
 				}
@@ -154,7 +154,7 @@ func (s pveSite) restoreState() {
 	s.t.Helper()
 	for _, n := range s.Nodes() {
 		if n.State() == lab.Off {
-			try(s.site, n.Boot(s.t.Context()))
+			s.try(n.Boot(s.t.Context()))
 		}
 	}
 	s.onEach(`systemctl stop corosync pve-cluster; ` + killPmxcfs + `

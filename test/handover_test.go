@@ -91,7 +91,7 @@ systemctl daemon-reload`)
 	prints("ls /etc/pacemaker | grep authkey; systemctl is-enabled sbd", "disabled\n")
 
 	s.on("n1", "systemctl start pacemaker")
-	try(s, s.Node("n4").WriteFile("/etc/nftables.conf", []byte(sshOnly), 0o755))
+	s.try(s.Node("n4").WriteFile("/etc/nftables.conf", []byte(sshOnly), 0o755))
 	s.on("n4", "systemctl enable --now nftables 2>&1")
 	s.on("n1", `cp /var/lib/dpkg/status /run/status
 printf 'Package: fence-agents\nStatus: install ok installed\nArchitecture: all\nVersion: 1\n\n' >>/var/lib/dpkg/status`)

@@ -13,7 +13,7 @@ import (
 
 // part runs a subtest on the same nodes.
 func (s *site) part(name string, test func(*site)) {
-	s.t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+	s.t.Run(name, func(t *testing.T) { test(s.in(t)) })
 }
 
 // Nodes with fewer packages, ports, algorithms and permissions than Debian's defaults. Each part begins with n1 and n2 as members.
@@ -61,7 +61,7 @@ systemctl restart ssh`
 	knownHosts := s.home + "/.ssh/known_hosts"
 	for _, n := range s.names() {
 		entry := "* " + s.on(n, "cat /etc/ssh/ssh_host_ecdsa_key.pub")
-		try(s, os.WriteFile(knownHosts, []byte(readFile(s.t, knownHosts)+entry), 0o600))
+		s.try(os.WriteFile(knownHosts, []byte(readFile(s.t, knownHosts)+entry), 0o600))
 		s.on(n, restrict)
 	}
 
@@ -119,7 +119,7 @@ func (s *site) refusesMissingPlugins() {
 
 	s.on("n2", plugins+"rm compress_zlib.so crypto_nss.so")
 	s.refusesUnchanged("restart n2", "crypto_nss.so")
-	try(s, s.Node("n2").CopyIn(tool, "/usr/local/bin/clusterctl"))
+	s.try(s.Node("n2").CopyIn(tool, "/usr/local/bin/clusterctl"))
 	checked := s.on("n2", "! clusterctl conf check --here --file /etc/corosync/corosync.conf")
 	for _, out := range []string{checked, s.must(cli.ExitBad, "doctor").out} {
 		if !strings.Contains(out, "compress_zlib.so") || !strings.Contains(out, "crypto_nss.so") {

@@ -46,7 +46,7 @@ func TestNodeFaultsOfHosts(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3"}
 	s.must(cli.ExitOK, s.createOf(nodes...)...)
 	run := func(name string, test func(*site)) {
-		if !t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) }) {
+		if !t.Run(name, func(t *testing.T) { test(s.in(t)) }) {
 			t.FailNow()
 		}
 	}

@@ -41,12 +41,12 @@ func TestNodeInstall(t *testing.T) {
 	version := strings.Fields(s.ctl("version").out)[1]
 	packages, link := filepath.Join(clone, "dist", "packages"), s.Net(0).String()
 	run := func(name string, test func(*site)) {
-		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+		t.Run(name, func(t *testing.T) { test(s.in(t)) })
 	}
 
 	run("the package", func(s *site) {
 		n1, deb := s.Node("n1"), filepath.Join(packages, "clusterctl_"+version+"-1_amd64.deb")
-		try(s, n1.CopyIn(deb, "/root/clusterctl.deb"),
+		s.try(n1.CopyIn(deb, "/root/clusterctl.deb"),
 			n1.CopyIn(filepath.Join(s.home, ".ssh", "id_ed25519"), "/root/.ssh/id_ed25519"),
 			n1.CopyIn(filepath.Join(s.home, ".ssh", "known_hosts"), "/root/.ssh/known_hosts"))
 		s.on("n1", "apt-get install -y /root/clusterctl.deb && clusterctl create prod n1 n2 --prepare --link "+link+" && clusterctl status")
@@ -80,7 +80,7 @@ func TestNodeInstall(t *testing.T) {
 			s.t.Errorf("%d members after the invitation", members)
 		}
 
-		try(s, os.RemoveAll(filepath.Join(prefix, "share", "clusterctl")))
+		s.try(os.RemoveAll(filepath.Join(prefix, "share", "clusterctl")))
 		out, err := s.Command(s.t.Context(), filepath.Join(prefix, "bin", "clusterctl"), "-H", "n1", "check", "--quick").CombinedOutput()
 		if err == nil || !strings.Contains(string(out), "clusterctl-linux-amd64.gz") {
 			s.t.Errorf("check without the program for the nodes: %v\n%s", err, out)

@@ -73,10 +73,10 @@ func TestNodeInvitation(t *testing.T) {
 	}
 
 	line = invite("--for", "1m")
-	try(s, s.Node("n2").Kill(t.Context())) // its timer passes meanwhile
+	s.try(s.Node("n2").Kill(t.Context())) // its timer passes meanwhile
 	awaitEnd("n1")
 	isRefused(line)
-	try(s, s.Node("n2").Boot(t.Context()))
+	s.try(s.Node("n2").Boot(t.Context()))
 	awaitEnd("n2")
 	s.await("n1 and n2 are together", func() bool { return s.ctl("status").code == cli.ExitOK })
 
@@ -98,7 +98,7 @@ func (s *site) useCopy(line string) {
 	key := regexp.MustCompile(`[A-Za-z0-9+/=]{300,}`).FindString(line)
 	file := s.t.TempDir() + "/key"
 	text := "-----BEGIN OPENSSH PRIVATE KEY-----\n" + key + "\n-----END OPENSSH PRIVATE KEY-----\n"
-	try(s, os.WriteFile(file, []byte(text), 0o600))
+	s.try(os.WriteFile(file, []byte(text), 0o600))
 	for _, args := range [][]string{
 		{"n1", "touch /root/taken"},
 		{"-W", "10.99.10.12:22", "n1"},

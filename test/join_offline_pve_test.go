@@ -31,11 +31,11 @@ func TestNodePVEJoinWhileANodeIsOff(t *testing.T) {
 
 	s.step("a machine joins while a node is off", func(s pveSite) {
 		mustOn(s, "n1", "stop n3")
-		try(s.site, s.Node("n3").CutAll(s.t.Context()))
+		s.try(s.Node("n3").CutAll(s.t.Context()))
 		join := fmt.Sprintf("join %s --link0 %s", s.letLogIn("n4"), s.Node("n4").Addr(1))
 		mustOn(s, "n4", join)
 
-		try(s.site, s.Node("n3").HealAll(s.t.Context()))
+		s.try(s.Node("n3").HealAll(s.t.Context()))
 		mustOn(s, "n1", "conf sync")
 		mustOn(s, "n1", "start n3")
 		s.isPVECluster("n1", "n2", "n3", "n4")

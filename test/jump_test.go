@@ -26,8 +26,8 @@ func (s *site) knowOnlyAddresses() {
 	for name, unwanted := range map[string]string{"config": `Host n\d\n.*\n`, "known_hosts": `n\d,|,10\.99\.1\d\.\d+`} {
 		path := filepath.Join(s.Home(), ".ssh", name)
 		text, err := os.ReadFile(path)
-		try(s, err)
-		try(s, os.WriteFile(path, regexp.MustCompile(unwanted).ReplaceAll(text, nil), 0o600))
+		s.try(err)
+		s.try(os.WriteFile(path, regexp.MustCompile(unwanted).ReplaceAll(text, nil), 0o600))
 	}
 	s.beside(`mount --bind /dev/null /etc/hosts
 ip neigh add 10.99.0.254 lladdr 02:00:00:00:00:01 dev mgmt0
@@ -43,10 +43,10 @@ func TestNodeMembersBehindTheOneThatAnswers(t *testing.T) {
 	s.onEach("echo 0123456789abcdef0123456789abcdef >/etc/machine-id")
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(0).String(), "--link", s.Net(1).String())
 	s.must(cli.ExitOK, "disable", "--all")
-	try(s, s.Node("n2").Cut(t.Context(), lab.Mgmt))
+	s.try(s.Node("n2").Cut(t.Context(), lab.Mgmt))
 	s.goodStatus("-c", "prod")
-	try(s, s.Node("n2").Heal(t.Context(), lab.Mgmt))
-	try(s, os.RemoveAll(filepath.Join(s.Home(), ".config")))
+	s.try(s.Node("n2").Heal(t.Context(), lab.Mgmt))
+	s.try(os.RemoveAll(filepath.Join(s.Home(), ".config")))
 	s.knowOnlyAddresses()
 	first, newNode := s.Node("n1").Addr(lab.Mgmt).String(), s.Node("n4")
 
@@ -68,14 +68,14 @@ func TestNodeMembersBehindTheOneThatAnswers(t *testing.T) {
 	s.goodStatus("-H", first)
 	s.on("n1", "rm /etc/ssh/sshd_config.d/a.conf && systemctl restart ssh")
 
-	try(s, s.Node("n3").Firewall(t.Context(), "tcp dport 22 drop"))
+	s.try(s.Node("n3").Firewall(t.Context(), "tcp dport 22 drop"))
 	r = s.must(cli.ExitBad, "-H", "root@"+first, "--connect-timeout", "4s", "status")
 	all := r.out + r.err
 	if strings.Count(all, "resolve hostname n3") > 1 || !strings.Contains(all, "from jump host") ||
 		strings.Contains(all, "resolve hostname n2") {
 		t.Errorf("want n3 to be reported once, and only n3: %v", r)
 	}
-	try(s, s.Node("n3").Firewall(t.Context()))
+	s.try(s.Node("n3").Firewall(t.Context()))
 
 	r = s.must(cli.ExitOK, "-H", first, "delnode", "--keep-key", "n1")
 	if !strings.Contains(r.err, "still uses it as the jump host") {
@@ -92,7 +92,7 @@ func TestNodeMembersBehindTheOneThatAnswers(t *testing.T) {
 func TestNodeNetworkOfTheJumpHostMoves(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
-	try(s, os.RemoveAll(filepath.Join(s.Home(), ".config")))
+	s.try(os.RemoveAll(filepath.Join(s.Home(), ".config")))
 	s.knowOnlyAddresses()
 	s.beside("ip addr add 10.99.1.1/24 dev mgmt0")
 	s.must(cli.ExitOK, "-H", "10.99.0.11", "net", "set", "mgmt0", "10.99.1.0/24")

@@ -58,7 +58,7 @@ func (s pveSite) stepsOf(args ...string) (ids []string) {
 	var doc struct {
 		Plan struct{ Steps []struct{ ID string } }
 	}
-	try(s.site, json.Unmarshal([]byte(s.must(cli.ExitOK, append(args, "--dry-run", "-o", "json")...).out), &doc))
+	s.try(json.Unmarshal([]byte(s.must(cli.ExitOK, append(args, "--dry-run", "-o", "json")...).out), &doc))
 	for _, step := range doc.Plan.Steps {
 		ids = append(ids, step.ID)
 	}
@@ -113,7 +113,7 @@ func (s pveSite) hasJoinedWithGuests(m usedMachine) {
 	}
 	for name, out := range s.readEach("pvesh get /cluster/resources --type vm --output-format json") {
 		var guests []struct{ ID, Node string }
-		try(s.site, json.Unmarshal([]byte(out), &guests))
+		s.try(json.Unmarshal([]byte(out), &guests))
 		if want := fmt.Sprintf("[{qemu/100 %[1]s} {lxc/200 %[1]s} {qemu/900 %[1]s}]", m.name); fmt.Sprint(guests) != want {
 			s.t.Errorf("%s lists %v, want %s", name, guests, want)
 		}

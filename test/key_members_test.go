@@ -62,7 +62,7 @@ func TestNodeKeyRotateWithALateNode(t *testing.T) {
 	s.healthy()
 
 	t.Run("a node that is stopped gets it too", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.must(cli.ExitOK, "stop", "n3")
 		s.must(cli.ExitOK, "key", "rotate")
 		s.key(names...)

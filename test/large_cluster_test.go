@@ -24,7 +24,7 @@ func TestNodeLifeOfALargeCluster(t *testing.T) {
 	all := s.names()
 	founders, last := all[:len(all)-2], all[len(all)-1]
 	stage := func(name string, part func(*site)) {
-		if !t.Run(name, func(t *testing.T) { part(&site{s.Lab, t, s.home}) }) {
+		if !t.Run(name, func(t *testing.T) { part(s.in(t)) }) {
 			t.FailNow()
 		}
 	}
@@ -32,7 +32,7 @@ func TestNodeLifeOfALargeCluster(t *testing.T) {
 		s.keepQuorum(func() { s.typeAll(lines...) }, "n1", "n2")
 	}
 	t.Run("check", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		r := s.ctl(append([]string{"check", "--quick", "--link", s.Net(0).String()}, all...)...)
 		t.Log(r)
 		s.mentions(r, "paths without packet loss") // the verdict depends on the latency, and so on this machine
@@ -51,14 +51,14 @@ func TestNodeLifeOfALargeCluster(t *testing.T) {
 	})
 	stage("maintain", func(s *site) { change(s, "key rotate", "restart n3 n4") })
 	stage("lose a node", func(s *site) {
-		try(s, s.Node(last).Kill(s.t.Context()))
+		s.try(s.Node(last).Kill(s.t.Context()))
 		s.seesMembers("n1", len(all)-1)
 		for _, command := range []string{"status", "doctor"} {
 			s.mentions(result{out: s.typed(cli.ExitBad, command)}, last+": ")
 		}
 		change(s, "delnode --yes --offline "+last)
 	})
-	s = &site{s.Part(founders...), t, s.home}
+	s = s.only(founders...).in(t)
 	stage("shrink", func(s *site) {
 		change(s, "delnode "+all[len(founders)])
 		s.healthy()

@@ -24,12 +24,12 @@ func TestNodeAChangeIsGivenUpWhenANodeIsDeadForGood(t *testing.T) {
 	s.on("n3", `d=/run/systemd/system/corosync.service.d; mkdir -p $d && printf '[Service]\nExecStartPre=/bin/sleep infinity\n' >$d/hang.conf && systemctl daemon-reload`)
 	cmd := s.command(t.Context(), "conf", "set", "system.qb_ipc_type", "socket", "--restart", "-v")
 	progress, err := cmd.StderrPipe()
-	try(s, err)
-	try(s, cmd.Start())
+	s.try(err)
+	s.try(cmd.Start())
 	for lines := bufio.NewScanner(progress); lines.Scan(); {
 		if line := lines.Text(); strings.HasPrefix(line, "✓ ") && strings.Contains(line, "stop corosync on n3") &&
 			!strings.Contains(line, "undo") {
-			try(s, s.Node("n3").Kill(t.Context()))
+			s.try(s.Node("n3").Kill(t.Context()))
 		}
 	}
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != cli.ExitPartial {

@@ -65,7 +65,7 @@ func (s *site) bootsUnnoticed(name, member string) {
 	}()
 	s.await("the client runs", func() bool { return s.on(member, "ls /run/client-runs 2>/dev/null; true") != "" })
 
-	try(s, s.Node(name).Boot(t.Context()))
+	s.try(s.Node(name).Boot(t.Context()))
 	s.await("corosync has started on "+name, func() bool { return s.on(name, "journalctl -b -q -u corosync -g 'A new membership'; true") != "" })
 	s.on(member, "touch /run/node-booted")
 
@@ -97,7 +97,7 @@ func (s *site) checkIsBack(name, member string) {
 func TestNodeThatMissesChangesIsLockedOut(t *testing.T) {
 	t.Parallel()
 	s := newLockoutSite(t, "n1", "n2", "n3")
-	try(s, s.Node("n3").Kill(t.Context()))
+	s.try(s.Node("n3").Kill(t.Context()))
 	s.await("n1 misses n3", func() bool { return !strings.Contains(s.on("n1", "corosync-quorumtool -s"), " n3") })
 
 	for _, change := range [][]string{{"conf", "set", "totem.max_messages", "20"}, {"add", "n4"}, {"delnode", "n2"}} {

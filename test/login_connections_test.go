@@ -18,10 +18,10 @@ func TestNodeOpenConnectionsOfSSH(t *testing.T) {
 	for _, n := range s.names() {
 		master := s.Command(t.Context(), "/bin/sh", "-c", termtest.OpenMaster, s.config, "root@"+n)
 		null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
-		try(s.site, err)
+		s.try(err)
 		master.Stdin, master.Stdout, master.Stderr = null, null, null
 		s.run(0, "root", master)
-		try(s.site, null.Close())
+		s.try(null.Close())
 	}
 	s.changesAsked("root", 0, "--ssh", "ssh -F "+s.config)
 }

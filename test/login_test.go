@@ -40,9 +40,9 @@ func newLoginSite(t *testing.T) *loginSite {
 		config += fmt.Sprintf("Host %s\n\tHostName %s\n", n.Name(), n.Addr(lab.Mgmt))
 	}
 	config += "Host *\n\tUserKnownHostsFile " + s.home + "/.ssh/known_hosts\n"
-	try(s.site, os.Mkdir(filepath.Dir(s.config), 0o700), os.WriteFile(s.config, []byte(config), 0o600))
+	s.try(os.Mkdir(filepath.Dir(s.config), 0o700), os.WriteFile(s.config, []byte(config), 0o600))
 	for _, n := range s.Nodes() {
-		try(s.site, n.WriteFile("/root/passwords", fmt.Appendf(nil, "root:%s\nadmin:%s\n", s.passwords["root"], s.passwords["admin"]), 0o600))
+		s.try(n.WriteFile("/root/passwords", fmt.Appendf(nil, "root:%s\nadmin:%s\n", s.passwords["root"], s.passwords["admin"]), 0o600))
 		s.on(n.Name(), `chpasswd </root/passwords && rm /root/passwords /root/.ssh/authorized_keys /home/admin/.ssh/authorized_keys
 echo 'PermitRootLogin yes' >/etc/ssh/sshd_config.d/password.conf
 echo 'admin ALL=(ALL) ALL' >/etc/sudoers.d/admin
@@ -125,7 +125,7 @@ func (s *loginSite) noPasswordLeft() {
 	if has(s.shown.String()) {
 		s.t.Errorf("clusterctl has shown a password:\n%s", &s.shown)
 	}
-	try(s.site, filepath.WalkDir(s.home, func(name string, entry fs.DirEntry, err error) error {
+	s.try(filepath.WalkDir(s.home, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
@@ -192,13 +192,13 @@ func (s *loginSite) checksHostIP() {
 	keyOf := func(n *lab.Node) string { return s.on(n.Name(), "cut -d' ' -f1,2 /etc/ssh/ssh_host_ed25519_key.pub") }
 	known, config := filepath.Join(s.home, "known"), filepath.Join(s.home, "by-name")
 	settings := "CheckHostIP yes\nStrictHostKeyChecking yes\nBatchMode yes\nIdentityAgent none\nUserKnownHostsFile " + known + "\n"
-	try(s.site, os.WriteFile(config, []byte(settings), 0o600))
+	s.try(os.WriteFile(config, []byte(settings), 0o600))
 	for owner, want := range map[*lab.Node]string{n1: "Permission denied", n2: "differs from the key for the IP address"} {
 		lines := "n1 " + keyOf(n1)
 		for _, address := range []string{n1.Addr(lab.Mgmt).String(), n1.Addr(0).String()} {
 			lines += address + " " + keyOf(owner)
 		}
-		try(s.site, os.WriteFile(known, []byte(lines), 0o600))
+		s.try(os.WriteFile(known, []byte(lines), 0o600))
 		out, _ := s.Command(s.t.Context(), "/usr/bin/ssh", "-F", config, "root@n1", "true").CombinedOutput()
 		r := s.must(cli.ExitUnreachable, "-F", config, "-H", "root@n1", "status")
 		if isChanged := strings.Contains(r.err, "CheckHostIP"); !strings.Contains(string(out), want) || isChanged != (owner == n2) {

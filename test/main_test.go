@@ -10,6 +10,15 @@ import (
 	"testing"
 )
 
+// root is the root of the repository, seen from the directory of a test.
+const root = "../"
+
+// examples is the directory of the example scripts and units.
+const examples = root + "examples/"
+
+// testdata is the directory of the files that tests put on nodes.
+const testdata = root + "test/testdata/"
+
 // tool is the path of the clusterctl under test. It is linked statically, so it also runs on the nodes.
 var tool string
 

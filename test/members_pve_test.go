@@ -156,7 +156,7 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 		s.isPVECluster("n1", "n2")
 	})
 	s.part("a new node gets the id of a removed one", func(s pveSite) {
-		try(s.site, s.Node("n2").Kill(s.t.Context()))
+		s.try(s.Node("n2").Kill(s.t.Context()))
 		s.await("n1 is alone", func() bool {
 			return strings.Contains(s.on("n1", "corosync-quorumtool -s || true"), "Total votes:      1")
 		})
@@ -176,7 +176,7 @@ func TestNodePVEMisleadingFaults(t *testing.T) {
 
 // part is step for parts of a test that do not build on each other.
 func (s pveSite) part(name string, run func(pveSite)) {
-	s.t.Run(name, func(t *testing.T) { run(pveSite{&site{s.Lab, t, s.home}}) })
+	s.t.Run(name, func(t *testing.T) { run(pveSite{s.in(t)}) })
 }
 
 func (s pveSite) onlyCause(causes []doctor.Cause, name, says string) doctor.Cause {
@@ -200,6 +200,6 @@ func (s pveSite) recordMembers(sample string) {
 	for name, other := range map[string]string{"n2": "n3", "n3": "n2"} {
 		login := other + "=" + s.Node(other).Addr(0).String()
 		out, err := s.Node(name).Command(s.t.Context(), "bash", "-c", script.Named("pve-member"), "bash", "look_at_member", login).Output()
-		try(s.site, err, os.WriteFile(filepath.Join(dir, sample+"."+name), out, 0o644))
+		s.try(err, os.WriteFile(filepath.Join(dir, sample+"."+name), out, 0o644))
 	}
 }

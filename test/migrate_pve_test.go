@@ -133,7 +133,7 @@ func TestNodePVEUpgradeKeepsGuestsRunning(t *testing.T) {
 				s.t.Fatalf("VM %d is still on n2", id)
 			}
 		}
-		try(s.site, s.Node("n2").Boot(s.t.Context()))
+		s.try(s.Node("n2").Boot(s.t.Context()))
 		s.run(cli.ExitOK, "start", "n2")
 		s.await("HA has moved its guest back", func() bool { return s.on("n2", "grep -Ls ^lock: /etc/pve/local/qemu-server/102.conf; true") != "" })
 		s.await("HA is at rest", func() bool { return s.ctl("ok-to-stop", "--migrate", "n2").code == cli.ExitOK })
@@ -149,7 +149,7 @@ func (s pveSite) killWhileMigrating(after time.Duration, args ...string) {
 	cmd := s.command(ctx, args...)
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
-	try(s.site, cmd.Start())
+	s.try(cmd.Start())
 	s.await("a migration begins", func() bool {
 		return strings.Contains(fmt.Sprint(s.readEach("systemctl -q is-active clusterctl-migrate && echo migrating; true")), "migrating")
 	})

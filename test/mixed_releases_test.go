@@ -19,7 +19,7 @@ func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
 	s.must(cli.ExitOK, append(s.create(), "--no-start")...) // pcs refuses to create such a cluster
 	s.startWithNotes()
 	run := func(name string, test func(*site)) {
-		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+		t.Run(name, func(t *testing.T) { test(s.in(t)) })
 	}
 	run("reports", func(s *site) {
 		s.mentions(s.ctl("status"), "Online: n1, n2, n3, n4", "3 started, 0 stopped")

@@ -21,7 +21,7 @@ import (
 	"clusterctl/test/lab"
 )
 
-const prometheusExamples = "../examples/prometheus/"
+const prometheusExamples = examples + "prometheus/"
 
 // promtool runs the one on PATH, or else the one that `hack/setup.sh long` has unpacked.
 func promtool(t *testing.T, input string, args ...string) {
@@ -74,9 +74,9 @@ func TestNodeMetricsAndReport(t *testing.T) {
 	s.seesMembers("n1", 2)
 	s.on("n2", "systemctl start corosync")
 	s.awaitWhole(2)
-	try(s, s.Node("n3").Freeze(t.Context()))
+	s.try(s.Node("n3").Freeze(t.Context()))
 	s.seesMembers("n1", 2)
-	try(s, s.Node("n3").Thaw(t.Context()))
+	s.try(s.Node("n3").Thaw(t.Context()))
 	s.awaitWhole(2)
 
 	page, anonymized := s.report("report.html", "--since", created), s.report("anonymized.html", "--anonymize")
@@ -98,7 +98,7 @@ func (s *site) metrics() string { return s.ctl("status", "-o", "prometheus").out
 // checkMetrics checks that promtool accepts metrics, and that they have a series.
 func (s *site) checkMetrics(artifact, metrics, series string) {
 	s.t.Helper()
-	try(s, os.WriteFile(filepath.Join(s.t.ArtifactDir(), artifact), []byte(metrics), 0o600))
+	s.try(os.WriteFile(filepath.Join(s.t.ArtifactDir(), artifact), []byte(metrics), 0o600))
 	promtool(s.t, metrics, "check", "metrics")
 	if !strings.Contains(metrics, series) {
 		s.t.Errorf("%s lacks %s:\n%s", artifact, series, metrics)
@@ -110,7 +110,7 @@ func (s *site) runMetricsService(name string) string {
 	s.t.Helper()
 	const unit, directory = "clusterctl-metrics.service", "/var/lib/prometheus/node-exporter"
 	n := s.Node(name)
-	try(s, n.CopyIn(tool, "/usr/local/bin/clusterctl"), n.CopyIn(prometheusExamples+unit, "/etc/systemd/system/"+unit),
+	s.try(n.CopyIn(tool, "/usr/local/bin/clusterctl"), n.CopyIn(prometheusExamples+unit, "/etc/systemd/system/"+unit),
 		n.CopyIn(s.home+"/.ssh/id_ed25519", "/root/.ssh/id_ed25519"), n.CopyIn(s.home+"/.ssh/known_hosts", "/root/.ssh/known_hosts"))
 	s.t.Log(s.on(name, "mkdir -p "+directory+"; systemctl start "+unit+"; journalctl -o cat -u "+unit))
 	return s.on(name, "cat "+directory+"/clusterctl.prom; true")
@@ -119,10 +119,10 @@ func (s *site) runMetricsService(name string) string {
 // failLinkOnce cuts link 1 of n3 until the metrics show that on both other nodes.
 func (s *site) failLinkOnce() {
 	s.t.Helper()
-	try(s, s.Node("n3").Cut(s.t.Context(), 1))
+	s.try(s.Node("n3").Cut(s.t.Context(), 1))
 	down := regexp.MustCompile(`link_connected{cluster="prod",link="1",node="n[12]",peer="n3"} 0`)
 	s.await("the metrics show that the link is down", func() bool { return len(down.FindAllString(s.metrics(), -1)) == 2 })
-	try(s, s.Node("n3").Heal(s.t.Context(), 1))
+	s.try(s.Node("n3").Heal(s.t.Context(), 1))
 	s.awaitWhole(2)
 }
 
@@ -143,7 +143,7 @@ func (s *site) loggedFailures() []string {
 func (s *site) reportedIncidents() []cluster.Incident {
 	s.t.Helper()
 	var data struct{ Incidents []cluster.Incident }
-	try(s, json.Unmarshal([]byte(s.must(cli.ExitOK, "report", "-", "-o", "json").out), &data))
+	s.try(json.Unmarshal([]byte(s.must(cli.ExitOK, "report", "-", "-o", "json").out), &data))
 	return data.Incidents
 }
 

@@ -62,9 +62,9 @@ func TestNodeNamesakesOfAnotherClusterAreNotTouched(t *testing.T) {
 	before := admin.untouched(east)
 	n1 := admin.Node("n1").Addr(lab.Mgmt).String()
 	t.Run("a node that no address leads to is named", func(t *testing.T) {
-		s := &site{admin.Lab, t, admin.home}
-		try(s, s.Node("n2").Firewall(t.Context(), "tcp dport 22 reject with tcp reset")) // or it is reached through n1
-		defer func() { try(s, s.Node("n2").Firewall(t.Context())) }()
+		s := admin.in(t)
+		s.try(s.Node("n2").Firewall(t.Context(), "tcp dport 22 reject with tcp reset")) // or it is reached through n1
+		defer func() { s.try(s.Node("n2").Firewall(t.Context())) }()
 		r := s.must(cli.ExitUnreachable, "-H", "root@"+n1, "stop", "n2")
 		if !strings.Contains(r.err, "points to host n2 (in cluster east)") {
 			t.Error(r)
@@ -84,7 +84,7 @@ func (s *site) changesWestOnly(east []string, commands ...string) {
 	west := []string{"-J", "root@" + s.Node("n1").Addr(lab.Mgmt).String(), "-H", "root@" + s.Node("n1").Addr(0).String(), "--yes"}
 	for _, command := range commands {
 		s.t.Run(command, func(t *testing.T) {
-			s := &site{s.Lab, t, s.home}
+			s := s.in(t)
 			s.must(cli.ExitOK, append(west, strings.Fields(command)...)...)
 			after := s.untouched(east)
 			if diff := cmp.Diff(before, after); diff != "" {

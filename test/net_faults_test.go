@@ -52,13 +52,13 @@ type networkFault struct {
 // connected.
 func surviveFaults(t *testing.T, faults []networkFault) {
 	s := newNetSite(t)
-	try(s, s.Node("n1").WriteFile("/etc/network/if-up.d/hold", []byte(holdReloads), 0o755))
+	s.try(s.Node("n1").WriteFile("/etc/network/if-up.d/hold", []byte(holdReloads), 0o755))
 	s.must(cli.ExitOK, "net", "add", "vmbr9", "10.99.90.1/24", "--node", "n1")
 	s.addGuest("n1", "guest", "vmbr9", "10.99.90.2/24", "10.99.90.1")
 	watchers := s.watch(s.names()...)
 	for _, fault := range faults {
 		t.Run(fault.name, func(t *testing.T) {
-			s := &site{s.Lab, t, s.home}
+			s := s.in(t)
 			s.awaitWhole(2)
 			before := s.networks()
 			fault.happen(s)
@@ -153,9 +153,9 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 			s.failsAndReturns("the MTU of link1 was not set to 1600", "net", "set", "link1", "--mtu", "1600")
 		}},
 		{"a cable is out", func(s *site) {
-			try(s, s.Node("n2").Cut(s.t.Context(), 2))
+			s.try(s.Node("n2").Cut(s.t.Context(), 2))
 			s.failsAndReturns("link2 has no carrier", "net", "add", "vmbr2", "--port", "link2")
-			try(s, s.Node("n2").Heal(s.t.Context(), 2))
+			s.try(s.Node("n2").Heal(s.t.Context(), 2))
 		}},
 		{"another machine has the address", func(s *site) {
 			s.beside("ip addr add 10.99.12.12/24 dev link2; ip addr add fd99::12/64 dev link2 nodad")
@@ -164,14 +164,14 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 			s.beside("ip addr flush dev link2")
 		}},
 		{"the nodes do not reach each other at their new addresses", func(s *site) {
-			try(s, s.Node("n3").Drop(s.t.Context(), 2, 100))
+			s.try(s.Node("n3").Drop(s.t.Context(), 2, 100))
 			s.failsAndReturns("10.99.12.12 does not answer", "net", "add", "link2", s.Net(2).String())
-			try(s, s.Node("n3").Drop(s.t.Context(), 2, 0))
+			s.try(s.Node("n3").Drop(s.t.Context(), 2, 0))
 		}},
 		{"the address of corosync goes to a card that reaches nobody", func(s *site) {
-			try(s, s.Node("n1").Drop(s.t.Context(), 2, 100))
+			s.try(s.Node("n1").Drop(s.t.Context(), 2, 100))
 			s.failsAndReturns("corosync gets no answer", slices.Concat(takeLink, []string{"--port", "link2"})...)
-			try(s, s.Node("n1").Drop(s.t.Context(), 2, 0))
+			s.try(s.Node("n1").Drop(s.t.Context(), 2, 0))
 		}},
 		{"an interface has IPv4 and IPv6", func(s *site) {
 			s.must(cli.ExitOK, "net", "add", "link2", "10.99.12.11/24", "--node", "n1")
@@ -185,9 +185,9 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 // cutPower switches n1 off and on. A lab keeps the network of a node that is off, so it is cleared here.
 func (s *site) cutPower() {
 	s.t.Helper()
-	try(s, s.Node("n1").Kill(s.t.Context()))
+	s.try(s.Node("n1").Kill(s.t.Context()))
 	s.beside("ip -n n1 link del vmbr1 || :; for card in mgmt0 link0 link1; do ip -n n1 addr flush dev $card; done")
-	try(s, s.Node("n1").Boot(s.t.Context()))
+	s.try(s.Node("n1").Boot(s.t.Context()))
 	s.awaitWhole(2)
 }
 
@@ -197,7 +197,7 @@ func (s *site) cutPower() {
 func TestNodeNetworkAfterAPowerCut(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
-	try(s, s.Node("n1").WriteFile("/etc/network/if-up.d/hold", []byte(holdReloads), 0o755))
+	s.try(s.Node("n1").WriteFile("/etc/network/if-up.d/hold", []byte(holdReloads), 0o755))
 	before := s.networks()
 	whileReturning := func() *backgroundRun {
 		run := s.whileWaiting()

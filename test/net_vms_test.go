@@ -58,7 +58,7 @@ func (s vmSite) failsOver(node string) {
 	s.t.Helper()
 	const active = "/sys/class/net/bond0/bonding/active_slave"
 	cursor := s.on(node, "echo link0 >"+active+" && journalctl -q -n 0 --show-cursor | sed 's/^-- cursor: //'")
-	try(s.site, s.Node(node).Cut(s.t.Context(), 0))
+	s.try(s.Node(node).Cut(s.t.Context(), 0))
 	s.awaitScript(node, "grep -qx spare0 "+active)
 	s.awaitScript(node, "ping -c 1 10.99.10.11 && ping -c 1 10.99.30.11")
 	if r := s.ctl("net", "check", "--connect-timeout", "60s"); !strings.Contains(r.out, "link0") {
@@ -68,5 +68,5 @@ func (s vmSite) failsOver(node string) {
 	if log := s.on(node, "journalctl -q -u corosync --after-cursor='"+strings.TrimSpace(cursor)+"'"); strings.Contains(log, "Members left") {
 		s.t.Errorf("%s has missed a member:\n%s", node, log)
 	}
-	try(s.site, s.Node(node).Heal(s.t.Context(), 0))
+	s.try(s.Node(node).Heal(s.t.Context(), 0))
 }

@@ -15,8 +15,6 @@ import (
 	"clusterctl/test/suite"
 )
 
-const examples = "../examples/"
-
 // The script of the examples brings a bare node in without anybody at hand; run
 // again, it changes nothing. It gets no HOME, as from cloud-init.
 //
@@ -57,7 +55,7 @@ func TestNodeOnboardingScript(t *testing.T) {
 		t.Error("the first run says that it changed nothing")
 	}
 	s.healthy()
-	try(s, suite.Record("join", "n1")) // the script has run it on the node
+	s.try(suite.Record("join", "n1")) // the script has run it on the node
 	before, version := now(), s.status().Cluster.ConfigVersion
 	if join() {
 		t.Error("the second run says that it changed something")

@@ -23,7 +23,7 @@ import (
 func (s pveSite) idsIn(path, field string) (ids []string) {
 	s.t.Helper()
 	var objects []map[string]any
-	try(s.site, json.Unmarshal([]byte(s.on("n1", "pvesh get "+path+" --output-format json")), &objects))
+	s.try(json.Unmarshal([]byte(s.on("n1", "pvesh get "+path+" --output-format json")), &objects))
 	for _, object := range objects {
 		ids = append(ids, fmt.Sprint(object[field]))
 	}
@@ -212,7 +212,7 @@ func TestNodePVEAReinstalledNodeHasLostItsDisksAndItsKey(t *testing.T) {
 
 	t.Log(s.must(cli.ExitBad, "-H", "n2", "doctor"))
 	var diagnosis struct{ Impact []cluster.Impact }
-	try(s.site, json.Unmarshal([]byte(s.ctl("-H", "n2", "doctor", "-o", "json").out), &diagnosis))
+	s.try(json.Unmarshal([]byte(s.ctl("-H", "n2", "doctor", "-o", "json").out), &diagnosis))
 	if len(diagnosis.Impact) != 1 || diagnosis.Impact[0].ID != "vm:100" {
 		t.Errorf("doctor's impact is %v", diagnosis.Impact)
 	}

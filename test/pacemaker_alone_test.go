@@ -20,7 +20,7 @@ func TestNodePacemakerNeverStartsAlone(t *testing.T) {
 	const cutOff = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }'
 nft add rule inet cut in iif link0 drop`
 	for _, version := range []int{1, 2} {
-		try(s, s.Node("n2").OfferPackage(t.Context(), version, cutOff))
+		s.try(s.Node("n2").OfferPackage(t.Context(), version, cutOff))
 	}
 	s.on("n2", dependentUnits)
 	checkStopped := func() {

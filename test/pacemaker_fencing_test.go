@@ -36,18 +36,18 @@ func (s *site) asksAboutDB() {
 func (s *site) addsALateNode() {
 	s.asPredicted("delnode", "n2")
 	before := s.resourceLog()
-	try(s, s.Node("n2").Cut(s.t.Context(), 0))
+	s.try(s.Node("n2").Cut(s.t.Context(), 0))
 	add := s.command(s.t.Context(), "add", "n2", "--wait", "--skip-check")
-	try(s, add.Start())
+	s.try(add.Start())
 	s.await("corosync runs alone", func() bool {
 		return s.on("n2", "test -e /etc/corosync/corosync.conf && systemctl is-active corosync; true") == "active\n"
 	})
-	try(s, add.Process.Kill())
+	s.try(add.Process.Kill())
 	_ = add.Wait() // it was killed
 	if state := s.on("n2", "systemctl is-active pacemaker; true"); state != "inactive\n" {
 		s.t.Errorf("pacemaker on n2 is %s", state)
 	}
-	try(s, s.Node("n2").Heal(s.t.Context(), 0))
+	s.try(s.Node("n2").Heal(s.t.Context(), 0))
 	s.must(cli.ExitOK, "-H", "n1", "op", "resume", strings.TrimSpace(s.on("n1", "ls /var/lib/clusterctl/op")), "--yes")
 	s.must(cli.ExitOK, "-H", "n1", "start", "--all", "--wait")
 	if got := s.resources("n2"); !strings.Contains(got, `id="db"`) || !slices.Equal(before, s.resourceLog()) {
@@ -63,7 +63,7 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 2})
 	run := func(name string, test func(*site)) {
-		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+		t.Run(name, func(t *testing.T) { test(s.in(t)) })
 	}
 	run("the export of what pcs has made", func(s *site) { s.exportChangesNothing() })
 	run("a resource without a node is asked about", (*site).asksAboutDB)
@@ -88,9 +88,9 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 		s.dropIn("n3", slowStop)
 		s.on("n3", "rm -f /run/struck")
 		cmd := s.command(s.t.Context(), "restart", "n3", "--keep-resources")
-		try(s, cmd.Start())
+		s.try(cmd.Start())
 		s.await("corosync stops", func() bool { return s.on("n3", "systemctl is-active corosync; true") == "deactivating\n" })
-		try(s, cmd.Process.Kill())
+		s.try(cmd.Process.Kill())
 		_ = cmd.Wait() // it was killed
 		s.on("n3", "touch /run/struck")
 		id := strings.TrimSpace(s.on("n3", "ls /var/lib/clusterctl/op"))

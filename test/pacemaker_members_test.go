@@ -86,7 +86,7 @@ func TestNodePacemakerComesAndGoes(t *testing.T) {
 	t.Parallel()
 	s := pacemakerSite(t)
 	t.Run("a failed add", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.on("n4", `mkdir -p /run/systemd/system/pacemaker.service.d && printf '[Service]\nExecStartPre=/bin/grep -q debian /etc/corosync/corosync.conf\n' \
 >/run/systemd/system/pacemaker.service.d/test.conf && systemctl daemon-reload`)
 		state := func() string {
@@ -105,7 +105,7 @@ func TestNodePacemakerComesAndGoes(t *testing.T) {
 		s.on("n4", "rm /run/systemd/system/pacemaker.service.d/test.conf && systemctl daemon-reload")
 	})
 	t.Run("add, stop and start", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.must(cli.ExitOK, "add", "--wait", "n4")
 		s.joined("n1", "n2", "n3", "n4")
 		if got := s.on("n4", "cat /var/lib/pacemaker/cib.bak/cib.xml"); !strings.Contains(got, "theirs") || s.resources("n4") != `id="ours" ` {
@@ -118,7 +118,7 @@ func TestNodePacemakerComesAndGoes(t *testing.T) {
 		s.awaitJoined("n1", "n2", "n3", "n4")
 	})
 	t.Run("delnode, and back with another id", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.must(cli.ExitOK, "delnode", "--keep-key", "n4")
 		s.stoppedInOrder()
 		s.joined(three...)
@@ -132,7 +132,7 @@ func TestNodePacemakerComesAndGoes(t *testing.T) {
 		}
 	})
 	t.Run("a node that pacemaker has not forgotten", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.onEach(`printf '#!/bin/sh\nexit 0\n' >/usr/local/sbin/crm_node; cp /usr/local/sbin/crm_node /usr/local/sbin/cibadmin
 chmod +x /usr/local/sbin/*`)
 		s.must(cli.ExitOK, "delnode", "--keep-key", "n4")

@@ -55,7 +55,7 @@ func (s *site) startWithNotes() {
 		for name, path := range map[string]string{
 			"fence_note": "/usr/sbin/fence_note", "Note": "/usr/lib/ocf/resource.d/lab/Note", "cib.xml": "/var/lib/pacemaker/cib/cib.xml",
 		} {
-			text, readErr := os.ReadFile("testdata/pacemaker/" + name)
+			text, readErr := os.ReadFile(testdata + "pacemaker/" + name)
 			err = errors.Join(err, readErr, n.WriteFile(path, []byte(lab.ListInCIB(s.Nodes(), string(text))), 0o755))
 		}
 		return err
@@ -66,7 +66,7 @@ systemctl -q disable corosync pacemaker`)
 	for _, name := range s.names() {
 		hosts += "Host " + name + "\n"
 	}
-	try(s, os.MkdirAll(known, 0o700), os.WriteFile(known+"/prod.ssh_config", []byte(hosts), 0o600))
+	s.try(os.MkdirAll(known, 0o700), os.WriteFile(known+"/prod.ssh_config", []byte(hosts), 0o600))
 	s.must(cli.ExitOK, "start", "--all", "--wait")
 }
 

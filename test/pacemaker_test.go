@@ -44,7 +44,7 @@ func TestNodePacemaker(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
 	run := func(name string, test func(*site)) {
-		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+		t.Run(name, func(t *testing.T) { test(s.in(t)) })
 	}
 	run("status", func(s *site) {
 		r := s.must(cli.ExitOK, "status")
@@ -90,7 +90,7 @@ for n in n1 n2 n3; do crm_attribute -N $n -n standby -v on; done; crm_resource -
 echo PCMK_node_start_state=standby >>/etc/default/pacemaker`)
 		s.mentions(s.must(cli.ExitBad, "status"), "no node can run app and db: all nodes are in standby")
 		var found struct{ Causes []doctor.Cause }
-		try(s, json.Unmarshal([]byte(s.must(cli.ExitBad, "doctor", "-o", "json").out), &found))
+		s.try(json.Unmarshal([]byte(s.must(cli.ExitBad, "doctor", "-o", "json").out), &found))
 		if len(found.Causes) != 1 || !strings.Contains(found.Causes[0].Message, "PCMK_node_start_state=standby puts n1 in standby") {
 			s.t.Fatalf("got %+v", found.Causes)
 		}

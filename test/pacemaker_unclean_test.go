@@ -45,7 +45,7 @@ func (s *site) awaitFencing(isUnclean, isPending bool) {
 	s.t.Helper()
 	s.await("the fencing of "+failedNode, func() bool {
 		state, err := crm.Parse([]byte(s.on("n1", "crm_mon --output-as=xml --inactive")))
-		try(s, err)
+		s.try(err)
 		showsUnclean := slices.ContainsFunc(state.Nodes, func(n crm.Node) bool { return n.Name == failedNode && n.Unclean })
 		showsPending := slices.ContainsFunc(state.FenceEvents, func(e crm.FenceEvent) bool {
 			return e.Target == failedNode && e.Status == "pending"
@@ -65,7 +65,7 @@ func (s *site) refusesToBeFenced(verb string) string {
 		Error struct{ Problems []cli.Problem }
 	}
 	lines := strings.Split(strings.TrimSpace(r.err), "\n")
-	try(s, json.Unmarshal([]byte(lines[len(lines)-1]), &document))
+	s.try(json.Unmarshal([]byte(lines[len(lines)-1]), &document))
 	isFencing := func(p cli.Problem) bool { return p.Code == string(problem.CodeFenced) && p.Node == failedNode }
 	if !slices.ContainsFunc(document.Error.Problems, isFencing) || s.on(failedNode, traces) != before {
 		s.t.Fatalf("%s %s: %v", verb, failedNode, r)

@@ -21,7 +21,7 @@ const linuxPlatforms = "PLATFORMS=linux-amd64 linux-arm64"
 // makeInClone runs make in a new clone of the last commit, and returns the clone.
 func makeInClone(t *testing.T, umask, zone string, args ...string) string {
 	t.Helper()
-	repository, err := filepath.Abs("..")
+	repository, err := filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,11 +64,11 @@ func TestNodePackages(t *testing.T) {
 	}
 	n1, n2 := s.Node("n1"), s.Node("n2")
 	for _, n := range []*lab.Node{n1, n2} {
-		try(s,
+		s.try(
 			n.CopyIn(filepath.Join(s.home, ".ssh", "id_ed25519"), "/root/.ssh/id_ed25519"),
 			n.CopyIn(filepath.Join(s.home, ".ssh", "known_hosts"), "/root/.ssh/known_hosts"))
 	}
-	try(s, n1.CopyIn(one("*_amd64.deb"), "/root/clusterctl.deb"), n2.CopyIn(one("*-linux-amd64.tar.gz"), "/root/clusterctl.tar.gz"))
+	s.try(n1.CopyIn(one("*_amd64.deb"), "/root/clusterctl.deb"), n2.CopyIn(one("*-linux-amd64.tar.gz"), "/root/clusterctl.tar.gz"))
 	s.on("n1", "dpkg -i /root/clusterctl.deb && clusterctl "+strings.Join(s.createOf("n1", "n2"), " "))
 	if page := s.on("n1", "man clusterctl"); !strings.Contains(page, "delnode") {
 		t.Errorf("man clusterctl: %s", page)

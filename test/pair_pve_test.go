@@ -71,7 +71,7 @@ rm -f /root/held`)
 	cmd := s.command(s.t.Context(), append([]string{"--yes", "reboot", name, "--healthy-for", "1s"}, args...)...)
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
-	try(s.site, cmd.Start())
+	s.try(cmd.Start())
 	s.await(name+" boots", func() bool {
 		_, err := s.Node(name).Run(s.t.Context(), "test -e /root/held")
 		return err == nil
@@ -176,13 +176,13 @@ func TestNodePVEPairWithUnequalVotes(t *testing.T) {
 	s.step("reboot", func(s pveSite) { s.takesTurns(3, "reboot", "--all", "--healthy-for", "1s") })
 	s.step("the node with two votes boots while it is cut off", func(s pveSite) {
 		r := s.rebootWith("n1", func() {
-			try(s.site, s.Node("n1").Cut(s.t.Context(), 1))
+			s.try(s.Node("n1").Cut(s.t.Context(), 1))
 			s.on("n1", "rm /root/hold")
 			s.await("corosync runs on n1", func() bool { return strings.Contains(s.on("n1", "corosync-quorumtool -s; true"), "Quorate") })
 			if s.hasQuorum("n1") || !s.hasQuorum("n2") {
 				s.t.Errorf("quorum: %v", s.readEach("corosync-quorumtool -s; true"))
 			}
-			try(s.site, s.Node("n1").Heal(s.t.Context(), 1))
+			s.try(s.Node("n1").Heal(s.t.Context(), 1))
 		})
 		if r.code != cli.ExitOK {
 			s.t.Fatal(r)
@@ -196,7 +196,7 @@ func TestNodePVEPairWithUnequalVotes(t *testing.T) {
 func TestNodePVEPairLosesANode(t *testing.T) {
 	s := newPair(t)
 	s.on("n2", "systemctl -q disable pve-guests") // without quorum, it delays the end of a boot
-	kill := func(s pveSite, name string) { try(s.site, s.Node(name).Kill(s.t.Context())) }
+	kill := func(s pveSite, name string) { s.try(s.Node(name).Kill(s.t.Context())) }
 
 	s.step("the rebooted node stays off, and returns after op undo", func(s pveSite) {
 		s.mentions(s.rebootWith("n2", func() { s.on("n2", "rm /etc/systemd/system/corosync.service.d/hold.conf"); kill(s, "n2") },
@@ -205,7 +205,7 @@ func TestNodePVEPairLosesANode(t *testing.T) {
 		s.t.Log(undo)
 		s.mentions(undo, "keeps its extra vote", "delnode --offline n2")
 		s.on("n1", "touch /etc/pve/still-writable")
-		try(s.site, <-s.bootInBackground("n2"))
+		s.try(<-s.bootInBackground("n2"))
 		s.run(cli.ExitOK, "--yes", "op", "undo")
 		s.isPVECluster("n1", "n2")
 		s.goodStatus()

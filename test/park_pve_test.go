@@ -41,7 +41,7 @@ print PVE::Corosync::write_conf("", PVE::Cluster::cfs_read_file("corosync.conf")
 	})
 	booted := make(chan error, 1) // pve-guests waits for quorum, so the boot ends only when the node has returned
 	s.step("corosync stays off after a reboot", func(s pveSite) {
-		try(s.site, s.Node("n3").Kill(s.t.Context()))
+		s.try(s.Node("n3").Kill(s.t.Context()))
 		go func() { booted <- s.Node("n3").Boot(t.Context()) }()
 		s.must(cli.ExitOK, "key", "rotate")
 		s.on("n1", "echo meanwhile >/etc/pve/note")
@@ -55,7 +55,7 @@ print PVE::Corosync::write_conf("", PVE::Cluster::cfs_read_file("corosync.conf")
 	})
 	s.step("it returns, and so do its guests", func(s pveSite) {
 		s.must(cli.ExitOK, "start", "n3")
-		try(s.site, <-booted)
+		s.try(<-booted)
 		s.on("n3", "grep meanwhile /etc/pve/note")
 		s.isPVECluster("n1", "n2", "n3")
 		s.awaitCounting("n3", 102)

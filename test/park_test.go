@@ -21,7 +21,7 @@ func TestNodePark(t *testing.T) {
 	s := newSite(t, lab.Options{Nodes: 3, Links: 3, Arbiter: true})
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--token", "1000", "--link", s.Net(0).String(), "--link", s.Net(1).String())
 	watchers, file := s.watch("n1", "n2"), t.TempDir()+"/prod.yaml"
-	try(s, os.WriteFile(file, []byte(s.must(cli.ExitOK, "export").out), 0o600))
+	s.try(os.WriteFile(file, []byte(s.must(cli.ExitOK, "export").out), 0o600))
 
 	s.must(cli.ExitOK, "park", "n3", "--poweroff", "--yes")
 	s.await("n3 is off", func() bool { return s.Node("n3").State() == lab.Off })
@@ -33,13 +33,13 @@ func TestNodePark(t *testing.T) {
 
 	const ring = "corosync-quorumtool -s | grep 'Ring ID'"
 	before := s.on("n1", ring)
-	try(s, s.Node("n3").Boot(t.Context()))
+	s.try(s.Node("n3").Boot(t.Context()))
 	state := s.on("n3", "systemctl start corosync; systemctl is-active corosync; systemctl is-enabled corosync")
 	if state != "inactive\nenabled\n" {
 		t.Errorf("corosync on the parked node: %q", state)
 	}
 	s.isParked("n3", "-H", "n3")
-	try(s, s.Node("n3").Freeze(t.Context())) // it accepts connections, and never answers
+	s.try(s.Node("n3").Freeze(t.Context())) // it accepts connections, and never answers
 	for _, command := range []string{"status", "doctor", "op list", "start --all"} {
 		r := s.ctl(append(strings.Fields(command), "--connect-timeout", "10m", "--timeout", "20s")...)
 		if command == "doctor" && r.code == cli.ExitBad && !strings.Contains(r.out, "n3") { // two nodes without fencing
@@ -49,7 +49,7 @@ func TestNodePark(t *testing.T) {
 			t.Errorf("%s: %v", command, r)
 		}
 	}
-	try(s, s.Node("n3").Thaw(t.Context()))
+	s.try(s.Node("n3").Thaw(t.Context()))
 	if after := s.on("n1", ring); after != before {
 		t.Errorf("the membership has changed: %s%s", before, after)
 	}
@@ -101,7 +101,7 @@ func (s *site) resumeAfterKillOnN3(step string, args ...string) {
 	cmd := s.command(s.t.Context(), args...)
 	var errs strings.Builder
 	cmd.Stderr = &errs
-	try(s, cmd.Start())
+	s.try(cmd.Start())
 	hasBegun := "grep -qs ' do " + step + "$' /var/lib/clusterctl/op/*/log"
 	_, err := s.Node("n3").Run(s.t.Context(), `timeout 40 sh -c "until `+hasBegun+`; do sleep 0.05; done"`)
 	_ = cmd.Process.Kill() // it may have failed already
@@ -130,7 +130,7 @@ func TestNodeParkWithPacemaker(t *testing.T) {
 	s.isParked("n3")
 	s.mentions(s.must(cli.ExitOK, "status"), "Parked:")
 	s.on("n1", "pcs status && pcs cluster config && crm_verify --live-check")
-	try(s, s.Node("n3").Kill(t.Context()), s.Node("n3").Boot(t.Context()))
+	s.try(s.Node("n3").Kill(t.Context()), s.Node("n3").Boot(t.Context()))
 	s.must(cli.ExitOK, "stop", "--all", "--yes")
 	s.must(cli.ExitOK, "start", "--all", "--wait")
 	if state := s.on("n3", "systemctl is-active corosync pacemaker; true"); state != "inactive\ninactive\n" {

@@ -19,7 +19,7 @@ func postgresSite(t *testing.T, members int) (*site, *postgres.Cluster) {
 		}
 		return nil
 	})
-	try(s, err)
+	s.try(err)
 	t.Cleanup(db.Stop)
 	return s, db
 }

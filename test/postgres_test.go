@@ -14,14 +14,14 @@ import (
 func TestNodePostgreSQLWithAStandbyThatIsBehind(t *testing.T) {
 	t.Parallel()
 	s, db := postgresSite(t, 2)
-	try(s, db.OfferUpdate(t.Context()), db.BreakReplication(t.Context()))
+	s.try(db.OfferUpdate(t.Context()), db.BreakReplication(t.Context()))
 	s.mentions(s.ctl("status"), "Promoted: db on n1", "Unpromoted: db on n2 (score -1000)")
 	s.mentions(s.must(cli.ExitBad, "doctor"), "db is promoted on n1, and no other node could take over")
 	for _, args := range [][]string{{"upgrade"}, {"reboot", "n1"}, {"stop", "n1"}, {"restart", "--all"}, {"delnode", "n1"}} {
 		s.mentions(s.must(cli.ExitFailed, append(args, "--yes")...), "the resource cannot be promoted on n2 (score -1000)", "--force")
 	}
 
-	try(s, db.RepairReplication(t.Context()), db.SlowDownStandby(t.Context()))
+	s.try(db.RepairReplication(t.Context()), db.SlowDownStandby(t.Context()))
 	s.checkOneSwitch(db, func() {
 		// The score of n2 stays at 1000 during its reboot, until the primary's next monitor.
 		r := s.must(cli.ExitOK, "upgrade", "--yes", "--healthy-for", "0s")
@@ -30,7 +30,7 @@ func TestNodePostgreSQLWithAStandbyThatIsBehind(t *testing.T) {
 	})
 
 	const psql = "timeout 3 psql -h /tmp -U postgres -c "
-	try(s, db.AwaitStandbys(t.Context()))
+	s.try(db.AwaitStandbys(t.Context()))
 	s.must(cli.ExitOK, "ok-to-stop", "n1")
 	s.on("n2", psql+`"alter system set synchronous_standby_names = '*'" -c 'select pg_reload_conf()' -c 'insert into writes values (-1)'`)
 	s.mentions(s.must(cli.ExitBad, "whatif", "node", "n1"), "too few synchronous standbys")

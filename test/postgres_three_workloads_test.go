@@ -13,7 +13,7 @@ import (
 func TestNodeWorkloadPostgreSQLOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	s, db := postgresSite(t, 3)
-	try(s, db.OfferUpdate(t.Context()))
+	s.try(db.OfferUpdate(t.Context()))
 	if r := s.must(cli.ExitOK, "upgrade", "--dry-run"); strings.Count(r.out, "db (promoted): n1 -> ") != 1 || strings.Count(r.out, "(promoted)") != 1 {
 		t.Errorf("want one switch in the plan: %v", r)
 	}

@@ -21,7 +21,7 @@ func TestNodeWorkloadPackageStartsPostgreSQL(t *testing.T) {
 	s, _ := postgresSite(t, 2)
 	s.on("n2", `set -e; pg_conftool 15 main set port 5440; pg_createcluster --port 5441 15 other -- --no-sync --wal-segsize=1
 systemctl start postgresql@15-other`)
-	try(s, s.Node("n2").OfferPackage(t.Context(), 2, startPostgreSQL))
+	s.try(s.Node("n2").OfferPackage(t.Context(), 2, startPostgreSQL))
 	r := s.must(cli.ExitPartial, "upgrade", "n2", "--yes", "--reboot", "never")
 	t.Log(r)
 	s.mentions(r, "have been stopped: db", "is paused")

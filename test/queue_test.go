@@ -30,9 +30,9 @@ func TestNodeEightMachinesJoinAtOnce(t *testing.T) {
 	}
 	for _, name := range []string{"n7", "n8"} {
 		n := s.Node(name)
-		try(s, n.CopyIn(tool, "/usr/local/bin/clusterctl"))
+		s.try(n.CopyIn(tool, "/usr/local/bin/clusterctl"))
 		for _, file := range []string{".ssh/id_ed25519", ".ssh/known_hosts"} {
-			try(s, n.CopyIn(filepath.Join(s.home, file), "/root/"+file))
+			s.try(n.CopyIn(filepath.Join(s.home, file), "/root/"+file))
 		}
 		runs = append(runs, n.Command(t.Context(), "/usr/local/bin/clusterctl", "join", "n2", "--if-missing"))
 	}
@@ -78,7 +78,7 @@ func (s *site) startWaiting(forWhom string, args ...string) waitingRun {
 func (s *site) awaitWaiting(forWhom string, cmd *exec.Cmd) waitingRun {
 	s.t.Helper()
 	pipe, err := cmd.StderrPipe()
-	try(s, err, cmd.Start())
+	s.try(err, cmd.Start())
 	messages := bufio.NewReader(pipe)
 	if line, _ := messages.ReadString('\n'); !strings.HasPrefix(line, "waiting for") || !strings.Contains(line, forWhom) {
 		s.t.Fatalf("%v does not wait: %s", cmd.Args, line)
@@ -91,7 +91,7 @@ func (s *site) awaitMessage(text string, args ...string) waitingRun {
 	s.t.Helper()
 	cmd := s.command(s.t.Context(), args...)
 	pipe, err := cmd.StderrPipe()
-	try(s, err, cmd.Start())
+	s.try(err, cmd.Start())
 
 	messages := bufio.NewReader(pipe)
 	for said := ""; !strings.Contains(said, text); {
@@ -117,7 +117,7 @@ func (s *site) startSlowAdd(name string) *exec.Cmd {
 	s.on(name, "rm -f /run/slow /run/go")
 	s.dropIn(name, "[Service]\n"+`ExecStartPre=/bin/sh -c "touch /run/slow; until [ -e /run/go ]; do sleep 0.1; done"`)
 	cmd := s.command(s.t.Context(), "add", name, "--if-missing")
-	try(s, cmd.Start())
+	s.try(cmd.Start())
 	s.await("corosync starts", func() bool { return strings.Contains(s.on(name, "ls /run"), "slow") })
 	return cmd
 }
@@ -135,7 +135,7 @@ func TestNodeOtherChangesWaitForAnAdd(t *testing.T) {
 	first := s.startSlowAdd("n3")
 	s.mentions(s.must(cli.ExitFailed, "add", "n4", "--lock-timeout", "1s"), "locked by")
 	ended, invited := s.startWaiting("add n3", "add", "n4", "--if-missing"), paste()
-	try(s, ended.Process.Signal(syscall.SIGTERM))
+	s.try(ended.Process.Signal(syscall.SIGTERM))
 	ended.wantEnd(t, cli.ExitInterrupted, "")
 	s.on("n4", "pkill -x ssh")
 	_ = invited.Wait() // it was interrupted
@@ -148,7 +148,7 @@ func TestNodeOtherChangesWaitForAnAdd(t *testing.T) {
 		s.startWaiting("add n3", "-H", "n2", "invite", "--lock-timeout", "2m"),
 	}
 	s.on("n3", "touch /run/go")
-	try(s, first.Wait())
+	s.try(first.Wait())
 	for _, run := range waiting {
 		run.wantEnd(t, cli.ExitOK, "")
 	}
@@ -172,7 +172,7 @@ func TestNodeRunsInTheQueueAreKilled(t *testing.T) {
 
 	working, waiting := startEight()
 	waiting = append(waiting, s.startWaiting("add n4", "add", "n4", "--if-missing"))
-	try(s, working.Process.Kill())
+	s.try(working.Process.Kill())
 	_ = working.Wait() // it was killed
 	s.on("n4", "touch /run/go")
 	for _, run := range waiting {
@@ -181,10 +181,10 @@ func TestNodeRunsInTheQueueAreKilled(t *testing.T) {
 	s.must(cli.ExitOK, "op", "undo", "--yes")
 
 	working, waiting = startEight()
-	try(s, waiting[0].Process.Signal(os.Kill))
+	s.try(waiting[0].Process.Signal(os.Kill))
 	waiting[0].wantEnd(t, -1, "")
 	s.on("n4", "touch /run/go")
-	try(s, working.Wait())
+	s.try(working.Wait())
 	for _, run := range waiting[1:] {
 		run.wantEnd(t, cli.ExitOK, "")
 	}

@@ -58,7 +58,7 @@ func (w *quorumWatch) allowing(work func()) {
 
 // cutPower cuts the power of a node, which corosync cannot log.
 func (w *quorumWatch) cutPower(node string) {
-	try(w.s, w.s.Node(node).Kill(w.s.t.Context()))
+	w.s.try(w.s.Node(node).Kill(w.s.t.Context()))
 	w.powerCuts = append(w.powerCuts, quorumChange{at: time.Now(), node: node})
 }
 
@@ -131,7 +131,7 @@ func (w *quorumWatch) changesOn(node string) []quorumChange {
 	t := w.s.t
 	t.Helper()
 	journal, err := w.s.Node(node).Journal(t.Context())
-	try(w.s, err)
+	w.s.try(err)
 
 	var changes []quorumChange
 	isQuorate := false
@@ -153,7 +153,7 @@ func (w *quorumWatch) changesOn(node string) []quorumChange {
 		}
 
 		at, err := time.ParseInLocation(time.StampMicro, line[:len(time.StampMicro)], time.UTC)
-		try(w.s, err)
+		w.s.try(err)
 		changes = append(changes, quorumChange{at.AddDate(w.since.UTC().Year(), 0, 0), node, members})
 	}
 

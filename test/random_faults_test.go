@@ -62,7 +62,7 @@ var randomFaults = []randomFault{
 	{"split", func(w *quorumWatch, victim string, _ *os.Process) func() { return w.s.splitForAWhile(victim) }},
 	{"power loss", func(w *quorumWatch, victim string, _ *os.Process) func() {
 		w.cutPower(victim)
-		return func() { try(w.s, w.s.Node(victim).Boot(w.s.t.Context())) }
+		return func() { w.s.try(w.s.Node(victim).Boot(w.s.t.Context())) }
 	}},
 	{"kill of clusterctl, and split", func(w *quorumWatch, victim string, clusterctl *os.Process) func() {
 		_ = clusterctl.Kill() // it may have exited
@@ -101,8 +101,8 @@ func TestNodeRandomFaultsCauseNoSecondQuorum(t *testing.T) {
 
 func (c randomChange) runWith(s *site, fault randomFault, random *rand.Rand) {
 	names := s.names()[:c.nodes]
-	s = (&site{s.Part(names...), s.t, s.home}).elsewhere()
-	try(s, s.Reset(s.t.Context()))
+	s = (s.only(names...)).elsewhere()
+	s.try(s.Reset(s.t.Context()))
 	defer s.each(func(n *lab.Node) error { return n.Kill(s.t.Context()) }) // the next round may not reset them all
 
 	// With Debian's corosync.conf, each node has quorum by itself.

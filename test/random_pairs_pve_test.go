@@ -35,11 +35,11 @@ type verdicts map[string]map[string]guestVerdict
 
 func (s pveSite) judgeGuests() verdicts {
 	s.t.Helper()
-	s.each(func(n *lab.Node) error { return n.CopyIn("testdata/pve/judge.pl", "/root/judge.pl") })
+	s.each(func(n *lab.Node) error { return n.CopyIn(testdata+"pve/judge.pl", "/root/judge.pl") })
 	all := verdicts{}
 	for name, out := range s.readEach("perl /root/judge.pl 2>/root/judge.log || { cat /root/judge.log; exit 1; }") {
 		var guests map[string]guestVerdict
-		try(s.site, json.Unmarshal([]byte(out), &guests))
+		s.try(json.Unmarshal([]byte(out), &guests))
 		all[name] = guests
 	}
 	return all
@@ -153,7 +153,7 @@ func (s pveSite) joinPair(seed uint64, isTakenApart bool) (hasJoined bool) {
 	var document struct {
 		Plan struct{ Warnings problem.Problems }
 	}
-	try(s.site, json.Unmarshal([]byte(r.out), &document))
+	s.try(json.Unmarshal([]byte(r.out), &document))
 
 	standalone := s.judgeGuests()
 	s.must(cli.ExitOK, create...)
@@ -182,7 +182,7 @@ func TestNodePVERandomPairsDoNoHarm(t *testing.T) {
 
 		hasJoined := false
 		hasPassed := t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			hasJoined = pveSite{&site{s.Lab, t, s.home}}.joinPair(seed, done%5 == 4)
+			hasJoined = pveSite{s.in(t)}.joinPair(seed, done%5 == 4)
 		})
 		if hasJoined || !hasPassed {
 			done++

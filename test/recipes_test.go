@@ -108,7 +108,7 @@ func TestNodeSwitchDownWithPacemaker(t *testing.T) {
 	s.followRecipe(maintenancePage, "With Pacemaker", func() {
 		s.withSwitchDown(0, func() {
 			s.awaitAllAlone()
-			try(s, s.Node("n1").HealAll(t.Context()), s.Node("n2").HealAll(t.Context()))
+			s.try(s.Node("n1").HealAll(t.Context()), s.Node("n2").HealAll(t.Context()))
 			s.await("Pacemaker has quorum without n3, and is idle", func() bool {
 				return s.recipeStepWorks(`crm_mon -1 | grep 'partition with quorum' && crmadmin -t 2s -S "$(crmadmin -t 2s -qD)" | grep S_IDLE`)
 			})

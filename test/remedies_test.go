@@ -122,7 +122,7 @@ func situations(n1, n2, n3 string) []situation {
 			s.on(n1, "corosync-cfgtool -R")
 			s.awaitWhole(1)
 			for _, n := range s.names() {
-				try(s, s.Node(n).Cut(s.t.Context(), 0))
+				s.try(s.Node(n).Cut(s.t.Context(), 0))
 			}
 			s.apart(3)
 		}, ask: "doctor", choose: "link set", spoils: true, end: func(s *site) { s.awaitWhole(1) }},
@@ -147,7 +147,7 @@ func situations(n1, n2, n3 string) []situation {
 // keep saves what makes the cluster, so that wellAgain can bring it back.
 func (s *site) keep() {
 	s.onEach("mkdir /root/well; cp -a --parents /etc/corosync /var/lib/corosync /var/lib/clusterctl /etc/hosts /etc/machine-id /etc/ssh /root/well")
-	try(s, os.CopyFS(s.home+".well", os.DirFS(s.home)))
+	s.try(os.CopyFS(s.home+".well", os.DirFS(s.home)))
 }
 
 // wellAgain repairs whatever a situation may have changed on the nodes, and what
@@ -171,7 +171,7 @@ func (s *site) wellAgain() {
 		_, err := n.Run(s.t.Context(), script+"ln -sf /lib/systemd/system/corosync.service /etc/systemd/system/multi-user.target.wants; systemctl restart ssh corosync")
 		return err
 	})
-	try(s, os.RemoveAll(s.home), os.CopyFS(s.home, os.DirFS(s.home+".well")))
+	s.try(os.RemoveAll(s.home), os.CopyFS(s.home, os.DirFS(s.home+".well")))
 	s.awaitWhole(s.Links())
 }
 
@@ -200,7 +200,7 @@ func remediesLeadToHealth(t *testing.T, isWanted func(situation) bool) {
 	}()
 	var teams sync.WaitGroup
 	for _, team := range [][]string{nodes[:3], nodes[3:]} {
-		s := &site{all.Part(team...), t, all.elsewhere().home}
+		s := all.elsewhere().only(team...).in(t)
 		home := s.home
 		teams.Go(func() {
 			isMade, isWell := false, false
@@ -328,7 +328,7 @@ func (s *site) run(line string) answer {
 	s.t.Helper()
 	dir := s.t.TempDir()
 	wrapper := fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\" --yes -o json\n", tool)
-	try(s, os.WriteFile(filepath.Join(dir, "clusterctl"), wrapper, 0o755))
+	s.try(os.WriteFile(filepath.Join(dir, "clusterctl"), wrapper, 0o755))
 	cmd := s.Command(s.t.Context(), "sh", "-c", `PATH=$1:$PATH; eval "$2"`, "sh", dir, line)
 	cmd.Env = append(cmd.Env, "HOME="+s.home)
 	var stderr strings.Builder

@@ -107,7 +107,7 @@ cat /etc/hosts /etc/pve/{storage,user,mapping/usb}.cfg; grep -o 'root@.*' /etc/p
 mv corosync.conf.new corosync.conf`)
 		s.onEach("timeout 30 sh -c 'until grep -q pve3 /etc/pve/.members; do sleep 0.2; done'")
 		var found struct{ Causes []doctor.Cause }
-		try(s.site, json.Unmarshal([]byte(s.ctl("doctor", "-o", "json").out), &found))
+		s.try(json.Unmarshal([]byte(s.ctl("doctor", "-o", "json").out), &found))
 		errs := slices.DeleteFunc(found.Causes, func(c doctor.Cause) bool { return c.Severity != problem.Error })
 		if len(errs) != 1 || errs[0].Code != problem.CodeHostname {
 			s.t.Errorf("got %+v", errs)

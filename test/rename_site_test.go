@@ -13,7 +13,7 @@ func (s *site) killAt(node, note string, args ...string) {
 	var output strings.Builder
 	cmd := s.command(s.t.Context(), args...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &output, &output, time.Second
-	try(s, cmd.Start())
+	s.try(cmd.Start())
 	wait := `timeout 100 sh -c 'until grep -qs " ` + note + `$" /var/lib/clusterctl/op/*/log; do sleep 0.02; done'`
 	_, err := s.Node(node).Run(s.t.Context(), wait)
 	_ = cmd.Process.Kill() // it may have failed earlier

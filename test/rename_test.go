@@ -63,7 +63,7 @@ func TestNodeRenameWithFencing(t *testing.T) {
 	t.Parallel()
 	s := fencedSite(t, lab.Options{Nodes: 3, Links: 1})
 	s.each(func(n *lab.Node) error {
-		return n.WriteFile("/usr/sbin/fence_plug", []byte(readFile(t, "testdata/pacemaker/fence_plug")), 0o755)
+		return n.WriteFile("/usr/sbin/fence_plug", []byte(readFile(t, testdata+"pacemaker/fence_plug")), 0o755)
 	})
 	s.mentions(s.shows(cli.ExitFailed, "rename", "n3", "db3", "--yes"), "fence device fence looks up plugs by node name")
 	s.on("n1", "crm_resource --delete --resource fence --resource-type primitive\n"+namesInCIB)
@@ -73,7 +73,7 @@ func TestNodeRenameWithFencing(t *testing.T) {
 	s.mentions(s.shows(cli.ExitOK, "rename", "n3", "db3", "--dry-run"), "/etc/drbd.conf", "node_list")
 	const configuration = "cibadmin -Q -o resources; cibadmin -Q -o constraints; cibadmin -Q -o fencing-topology; crm_node -l | sort"
 	run := func(name string, test func(*site)) {
-		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+		t.Run(name, func(t *testing.T) { test(s.in(t)) })
 	}
 	run("killed and undone", func(s *site) {
 		before := s.on("n1", configuration)

@@ -42,7 +42,7 @@ func fencingSite(t *testing.T, o lab.Options, prepare, resources, constraints st
 ` + resources + `</resources><constraints>` + constraints + `</constraints></configuration><status/></cib>
 END`)
 	fencing, err := s.StartFencing(t.Context())
-	try(s, err)
+	s.try(err)
 	t.Cleanup(fencing.Stop)
 	s.must(cli.ExitOK, "start", "--all", "--wait")
 	return s, fencing
@@ -159,7 +159,7 @@ func (s *site) requestDuring(node, request string, work func()) (confirmed []str
 	id=${EPOCHREALTIME/./}
 	{ (` + request + `) >/dev/null 2>&1 && echo $id || echo failed; } &
 done >/run/requests`
-	try(s, s.Node(node).WriteFile("/run/client", []byte(loop), 0o644))
+	s.try(s.Node(node).WriteFile("/run/client", []byte(loop), 0o644))
 	s.on(node, "systemd-run -q --collect --unit client bash /run/client")
 	defer func() { // also if work ends the test
 		all := strings.Fields(s.on(node, "cat /run/requests; systemctl stop client"))
@@ -179,7 +179,7 @@ func TestNodeWorkloadRenameWithPostgreSQL(t *testing.T) {
 	s, db := postgresSite(t, 2)
 	seen, err := db.WriteDuring(t.Context(), func() {
 		s.takeSteps(s.shows(cli.ExitFailed, "rename", "n1", "db1", "--yes")) // the primary
-		try(s, db.AwaitStandbys(t.Context()))
+		s.try(db.AwaitStandbys(t.Context()))
 	})
 	t.Log(seen)
 	if err != nil || seen.Confirmed == 0 || seen.Lost > 0 || seen.Switches != 1 || len(db.Fenced()) > 0 {

@@ -31,7 +31,7 @@ func newOneNICSite(t *testing.T, o lab.Options) *site {
 	s.beside("ip addr add " + secondNetwork + "1/24 dev mgmt0")
 	create := []string{"create", "prod", "--link", firstNetwork + "0/24", "--token", "1000"}
 	for _, n := range s.Nodes() {
-		try(s, n.WriteFile(network.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
+		s.try(n.WriteFile(network.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
 		create = append(create, fmt.Sprintf("%s,ssh=%s", n.Name(), n.Addr(lab.Mgmt)))
 	}
 	s.onEach("ip addr flush dev link0 && ip link set link0 down && ip route add default via " + firstNetwork + "1")
@@ -106,7 +106,7 @@ func TestNodeRenumberAClusterWithOneNIC(t *testing.T) {
 		t.Errorf("the saved cluster has an old address:\n%s", text)
 	}
 	s.goodStatus("-c", "prod")
-	try(s, os.Remove(saved))
+	s.try(os.Remove(saved))
 	s.goodStatus("-H", secondNetwork+"12") // all host keys are known
 }
 
@@ -170,13 +170,13 @@ func TestNodeRenumberTheNodeThatReachesTheOthers(t *testing.T) {
 	s := newOneNICSite(t, lab.Options{Packages: []string{"ifupdown2", "iptables"}})
 	before, watchers := s.addresses(), s.watch(s.names()...)
 	n1 := s.Node("n1")
-	try(s, n1.CopyIn(tool, "/usr/local/bin/clusterctl"), n1.CopyIn(filepath.Join(s.Home(), ".ssh", "id_ed25519"), "/root/key"))
+	s.try(n1.CopyIn(tool, "/usr/local/bin/clusterctl"), n1.CopyIn(filepath.Join(s.Home(), ".ssh", "id_ed25519"), "/root/key"))
 	t.Log(s.on("n1", "chmod 600 /root/key; clusterctl -i /root/key --accept-new-host-keys --yes renumber 10.99.0.11=10.99.0.21 2>&1"))
 	s.hasAddresses(before, "10.99.0.11", "10.99.0.21")
 
-	try(s, os.RemoveAll(filepath.Join(s.Home(), ".config")))
+	s.try(os.RemoveAll(filepath.Join(s.Home(), ".config")))
 	for _, name := range []string{"n2", "n3"} {
-		try(s, s.Node(name).Firewall(t.Context(), "ip saddr { 10.99.0.1, 10.99.1.1 } tcp dport 22 reject"))
+		s.try(s.Node(name).Firewall(t.Context(), "ip saddr { 10.99.0.1, 10.99.1.1 } tcp dport 22 reject"))
 	}
 	s.shows(cli.ExitOK, append(moveArgs(secondNetwork), "-H", "10.99.0.21", "--accept-new-host-keys")...)
 	s.hasAddresses(before, "10.99.0.11", "10.99.1.21", firstNetwork, secondNetwork)

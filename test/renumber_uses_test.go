@@ -21,7 +21,7 @@ func newFloatingSite(t *testing.T) *site {
 	s := fencedSite(t, lab.Options{Nodes: 2, Links: 1, Packages: []string{"ifupdown2"}})
 	s.beside("ip addr add " + secondNetwork + "1/24 dev mgmt0")
 	for _, n := range s.Nodes() {
-		try(s, n.WriteFile(network.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
+		s.try(n.WriteFile(network.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
 	}
 	s.onEach(`systemctl -q stop pcsd pcsd-ruby; echo 0 | tee /proc/sys/net/ipv4/conf/*/promote_secondaries
 ip route add default via 10.99.0.1 && systemd-run -q systemd-socket-activate --listen 7000 --accept --inetd /bin/uname -n`)

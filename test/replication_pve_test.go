@@ -14,7 +14,7 @@ import (
 // runs them, so the scheduler and its calendar do nothing. A migration mirrors the whole disk: only Proxmox's QEMU can mirror by a bitmap.
 func (s pveSite) prepareForReplication() {
 	s.t.Helper()
-	s.each(func(n *lab.Node) error { return n.CopyIn("testdata/pve/zfs.sh", "/usr/sbin/zfs") })
+	s.each(func(n *lab.Node) error { return n.CopyIn(testdata+"pve/zfs.sh", "/usr/sbin/zfs") })
 	s.onEach(`set -e
 printf '#!/bin/sh\necho tank\n' >/usr/sbin/zpool
 chmod +x /usr/sbin/zfs /usr/sbin/zpool

@@ -31,7 +31,7 @@ func TestNodeRollbackAndFirewall(t *testing.T) {
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--token", "1000", "--link", s.Net(0).String(), "--link", s.Net(1).String())
 
 	t.Run("a restart that leaves a node down says so", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		const dropIn = "/run/systemd/system/corosync.service.d"
 		s.on("n1", "mkdir -p "+dropIn+"; printf '[Service]\\nExecStartPre=/bin/false\\n' >"+dropIn+"/fail.conf; systemctl daemon-reload")
 		r := s.must(cli.ExitPartial, "restart", "n1")
@@ -44,7 +44,7 @@ func TestNodeRollbackAndFirewall(t *testing.T) {
 	})
 
 	t.Run("a link is moved behind a firewall", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		for _, name := range s.names() {
 			s.on(name, likeProxmoxFirewall)
 		}

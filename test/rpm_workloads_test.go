@@ -50,7 +50,7 @@ func rpmSite(t *testing.T, m rpmManager) *site {
 		"pacemaker", "pacemaker-cli-utils", "dnf", "dnf-plugins-core", "zypper", "rpm", "createrepo-c",
 	}})
 	s.must(cli.ExitOK, "create", "prod", "n1", "n2", "--link", s.Net(0).String())
-	try(s, s.Node("n2").WriteFile("/usr/local/bin/offer", []byte(readFile(t, "testdata/rpm/offer")), 0o755))
+	s.try(s.Node("n2").WriteFile("/usr/local/bin/offer", []byte(readFile(t, testdata+"rpm/offer")), 0o755))
 	s.on("n2", `set -e; rm /usr/bin/apt-get; mkdir -p /etc/rpm `+m.repositories+`; echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros
 `+m.setup+`
 for name in demo pinned needy blocker; do offer $name 1; done; offer sles-release 15.5`)
@@ -65,7 +65,7 @@ for name in demo pinned needy blocker; do offer $name 1; done; offer sles-releas
 func (s *site) addRepository(m rpmManager, name string) {
 	s.t.Helper()
 	text := "[" + name + "]\nname=" + name + "\nbaseurl=file:///srv/" + name + "\ngpgcheck=0\nskip_if_unavailable=1\n"
-	try(s, s.Node("n2").WriteFile(m.repositories+"/"+name+".repo", []byte(text), 0o644))
+	s.try(s.Node("n2").WriteFile(m.repositories+"/"+name+".repo", []byte(text), 0o644))
 }
 
 func checkRPMUpgrades(t *testing.T, m rpmManager) {
@@ -134,7 +134,7 @@ systemd-run -q `+m.program+` $options update blocker`)
 	var output bytes.Buffer
 	waiting := s.command(t.Context(), upgrade...)
 	waiting.Stdout, waiting.Stderr = &output, &output
-	try(s, waiting.Start())
+	s.try(waiting.Start())
 	s.await(m.program+" waits", func() bool { return s.on("n2", m.isWaiting+" && echo yes; true") != "" })
 	s.on("n2", "rpm --quiet --query demo-3 && rm /run/locked")
 	if err := waiting.Wait(); err != nil {
@@ -154,7 +154,7 @@ func (s *site) wantForecast(r result, forecast string) {
 	s.t.Helper()
 	var want cluster.NodeForecast
 	var got struct{ Forecast [1]cluster.NodeForecast }
-	try(s, json.Unmarshal([]byte(forecast), &want), json.Unmarshal([]byte(r.out), &got))
+	s.try(json.Unmarshal([]byte(forecast), &want), json.Unmarshal([]byte(r.out), &got))
 	if diff := cmp.Diff(want.Packages, got.Forecast[0].Packages) + cmp.Diff(want.Withheld, got.Forecast[0].Withheld); diff != "" {
 		s.t.Errorf("the forecast (-want +got):\n%s", diff)
 	}

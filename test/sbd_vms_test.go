@@ -27,7 +27,7 @@ func newSBDSite(t *testing.T) vmSite {
 	t.Helper()
 	s := newVMSite(t, 4, "pacemaker", "pacemaker-cli-utils", "sbd")
 	s.onEach(loadSoftdog)
-	members := &site{s.Part("n1", "n2", "n3"), t, s.home}
+	members := s.only("n1", "n2", "n3").in(t)
 	members.onEach(enableDisklessSBD)
 	s.createCluster()
 	members.onEach("systemctl start pacemaker")
@@ -74,7 +74,7 @@ func TestNodeKernelSBD(t *testing.T) {
 	s.keepsResourcesBesideSBD()
 
 	// A node that is cut off is reset, or all this has shown nothing. That takes as long as a late reset of another one would.
-	try(s.site, s.Node("n3").CutAll(t.Context()))
+	s.try(s.Node("n3").CutAll(t.Context()))
 	s.awaitNextBoot("n3", ids["n3"])
 	now := s.bootIDs()
 	now["n3"] = ids["n3"]

@@ -99,13 +99,13 @@ pvesm add dir only --path /srv/only --content images --is_mountpoint 1
 func (s pveSite) runsFirstBootScript() {
 	s.on("n1", `cd /root && ssh-keygen -t ed25519 -N '' -f join_key &&
 echo "expiry-time=\"$(date -d tomorrow +%Y%m%d%H%M)\" $(cat join_key.pub)" >>/etc/pve/priv/authorized_keys`)
-	example, err := os.ReadFile("../examples/proxmox/first-boot.sh")
+	example, err := os.ReadFile(examples + "proxmox/first-boot.sh")
 	filled := strings.NewReplacer(
 		"MEMBER_ADDRESS", s.Node("n1").Addr(0).String(),
 		"MEMBER_HOST_KEY", strings.TrimSpace(s.on("n1", "cat /etc/ssh/ssh_host_ed25519_key.pub")),
 		"PRIVATE_JOIN_KEY", s.on("n1", "cat /root/join_key"),
 	).Replace(string(example))
-	try(s.site, err, s.Node("n2").WriteFile("/root/first-boot.sh", []byte(filled), 0o700))
+	s.try(err, s.Node("n2").WriteFile("/root/first-boot.sh", []byte(filled), 0o700))
 
 	s.on("n2", "rm /usr/local/bin/clusterctl")
 	for range 2 {

@@ -53,7 +53,7 @@ func (s *site) survivesArrivalBy(command string, run func() result) {
 	}
 
 	failedAt, err := strconv.ParseFloat(strings.TrimSpace(s.on("n3", "cat /var/tmp/failed-at")), 64)
-	try(s, err)
+	s.try(err)
 	s.t.Logf("%s: the client had its answer %s after the failed start", command, backAt.Sub(time.UnixMilli(int64(failedAt*1000))))
 	s.checkUnharmed()
 }

@@ -15,7 +15,7 @@ func TestNodeWorkloadPostgreSQLComesBackAfterAFailedDrain(t *testing.T) {
 	repair := func(agent string) {
 		s.on("n2", "sed -i 2d "+agents+agent+" && crm_resource --cleanup")
 		s.must(cli.ExitOK, "--yes", "op", "undo")
-		try(s, db.AwaitStandbys(t.Context()))
+		s.try(db.AwaitStandbys(t.Context()))
 	}
 	losesNothing := func(work func()) {
 		seen, err := db.WriteDuring(t.Context(), work)

@@ -59,7 +59,7 @@ func pveTree(t *testing.T) string {
 // step runs a part of a test. If it fails, the parts that build on it do not run.
 func (s pveSite) step(name string, part func(pveSite)) {
 	s.t.Helper()
-	if !s.t.Run(name, func(t *testing.T) { part(pveSite{&site{s.Lab, t, s.home}}) }) {
+	if !s.t.Run(name, func(t *testing.T) { part(pveSite{s.in(t)}) }) {
 		s.t.FailNow()
 	}
 }
@@ -88,7 +88,7 @@ func (s pveSite) pvecmAdd(name string) {
 	s.t.Helper()
 	const dropIn = "/run/systemd/system/corosync.service.d/wait.conf"
 	member := s.letLogIn(name)
-	try(s.site, s.Node("n1").WriteFile("/root/await-pmxcfs", []byte("until "+pmxcfsIsUpToDate+"; do sleep 0.2; done\n"), 0o600))
+	s.try(s.Node("n1").WriteFile("/root/await-pmxcfs", []byte("until "+pmxcfsIsUpToDate+"; do sleep 0.2; done\n"), 0o600))
 	s.on(name, fmt.Sprintf(`printf '[Service]\nExecStartPre=/usr/bin/ssh root@%s sh await-pmxcfs\n' | install -D -m 644 /dev/stdin %s
 systemctl daemon-reload`, member, dropIn))
 	s.on(name, fmt.Sprintf("pvecm add %s --use_ssh --link0 %s", member, s.Node(name).Addr(1)))
@@ -102,7 +102,7 @@ func (s pveSite) isPVECluster(names ...string) {
 		var members struct {
 			Nodelist map[string]struct{ Online int }
 		}
-		try(s.site, json.Unmarshal([]byte(s.on(names[0], "cat /etc/pve/.members")), &members))
+		s.try(json.Unmarshal([]byte(s.on(names[0], "cat /etc/pve/.members")), &members))
 		online := 0
 		for _, name := range names {
 			online += members.Nodelist[name].Online

@@ -44,6 +44,12 @@ func newSite(t *testing.T, o lab.Options) *site {
 	return &site{l, t, l.Home()}
 }
 
+// in returns the same site for a subtest.
+func (s *site) in(t *testing.T) *site { return &site{s.Lab, t, s.home} }
+
+// only returns a site that has just these nodes.
+func (s *site) only(nodes ...string) *site { return &site{s.Part(nodes...), s.t, s.home} }
+
 // elsewhere is another admin, who can log in to the nodes but knows nothing of
 // what was done so far.
 func (s *site) elsewhere() *site {
@@ -114,9 +120,9 @@ func (s *site) must(code int, args ...string) result {
 func (s *site) makeAdminMachine(name string) {
 	s.t.Helper()
 	n := s.Node(name)
-	try(s, n.CopyIn(tool, "/usr/local/bin/clusterctl"))
+	s.try(n.CopyIn(tool, "/usr/local/bin/clusterctl"))
 	for _, file := range []string{"/.ssh/id_ed25519", "/.ssh/known_hosts"} {
-		try(s, n.CopyIn(s.home+file, "/root"+file))
+		s.try(n.CopyIn(s.home+file, "/root"+file))
 	}
 }
 
@@ -186,7 +192,7 @@ func (s *site) each(work func(*lab.Node) error) {
 		nodes.Go(func() { errs[i] = work(s.Node(n)) })
 	}
 	nodes.Wait()
-	try(s, errs...)
+	s.try(errs...)
 }
 
 // onEach runs a script on all nodes at once.
@@ -396,7 +402,7 @@ func TestNodeCreateAndStatus(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, lab.Options{Nodes: 3, Links: 2})
 	run := func(name string, test func(*site)) {
-		t.Run(name, func(t *testing.T) { test(&site{s.Lab, t, s.home}) })
+		t.Run(name, func(t *testing.T) { test(s.in(t)) })
 	}
 	s.failedCreates()
 	run("create", (*site).createsOnce)
@@ -415,7 +421,7 @@ func TestNodeCreateAndStatus(t *testing.T) {
 	})
 	run("a node cut off is seen", func(s *site) {
 		n3 := s.Node("n3")
-		try(s, n3.Cut(s.t.Context(), 0), n3.Cut(s.t.Context(), 1))
+		s.try(n3.Cut(s.t.Context(), 0), n3.Cut(s.t.Context(), 1))
 		s.until("n3 away")
 		s.seesMembers("n2", 2)
 		s.seesMembers("n3", 1)
@@ -423,11 +429,11 @@ func TestNodeCreateAndStatus(t *testing.T) {
 		if !cmp.Equal(st.Partitions, [][]string{{"n1", "n2"}, {"n3"}}) || !st.Quorum.Quorate || st.Quorum.TotalVotes != 2 {
 			s.t.Errorf("partitions %v, quorum %+v", st.Partitions, st.Quorum)
 		}
-		try(s, n3.HealAll(s.t.Context()))
+		s.try(n3.HealAll(s.t.Context()))
 		s.awaitWhole(s.Links())
 	})
 	run("a dead node is named and the rest still told", func(s *site) {
-		try(s, s.Node("n3").Kill(s.t.Context()))
+		s.try(s.Node("n3").Kill(s.t.Context()))
 		r := s.must(cli.ExitBad, "status", "-o", "json", "--connect-timeout", "2s")
 		var st status.Status
 		if err := json.Unmarshal([]byte(r.out), &st); err != nil {
@@ -542,7 +548,7 @@ const unblockBackup = "rm -r /usr/local/bin/cp /etc/corosync/corosync.conf.bak.t
 func (s *site) failedCreates() {
 	t, n3 := s.t, s.Node("n3")
 	t.Run("its clock is wrong", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		before := s.state()
 		if err := n3.Clock(t.Context(), time.Minute); err != nil {
 			t.Fatal(err)
@@ -560,7 +566,7 @@ func (s *site) failedCreates() {
 		}
 	})
 	t.Run("Ctrl-C", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.dropIn("n3", slowStop)
 		before := s.state()
 		r := s.midway("n3", func() error { return nil }, []os.Signal{os.Interrupt}, s.create()...)

@@ -81,7 +81,7 @@ func splitSideBySide(s *site, cases []splitCase) {
 			machines = append(machines, s.Arbiter().Name())
 		}
 		running.Go(func() {
-			s.t.Run(c.name, func(t *testing.T) { c.splitAtEachStep(&site{s.Part(machines...), t, s.home}) })
+			s.t.Run(c.name, func(t *testing.T) { c.splitAtEachStep(s.only(machines...).in(t)) })
 		})
 	}
 	running.Wait()
@@ -129,7 +129,7 @@ func (s *site) words(line string) []string {
 // prepare makes the cluster on fresh nodes, and returns the site of a new admin who knows it.
 func (c splitCase) prepare(s *site) *site {
 	s.t.Helper()
-	try(s, s.Reset(s.t.Context()))
+	s.try(s.Reset(s.t.Context()))
 	s = s.elsewhere()
 	s.onEach("systemctl stop corosync") // with Debian's corosync.conf, each node has quorum by itself
 	s.must(cli.ExitOK, append(s.createOf(s.names()[:c.members]...), "--token", "3000")...)

@@ -140,7 +140,7 @@ func (s *site) plannedWarnings(args ...string) problem.Problems {
 		Plan struct{ Warnings problem.Problems }
 	}
 	r := s.must(cli.ExitOK, append(args, "--dry-run", "-o", "json")...)
-	try(s, json.Unmarshal([]byte(r.out), &document))
+	s.try(json.Unmarshal([]byte(r.out), &document))
 	return document.Plan.Warnings
 }
 

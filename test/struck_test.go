@@ -67,7 +67,7 @@ func TestNodeMemberDiesDuringAChange(t *testing.T) {
 	}) {
 		for i := range rounds(t, 1) {
 			t.Run(fmt.Sprintf("%s, %d", change.name, i), func(t *testing.T) {
-				s := &site{s.Lab, t, s.home}
+				s := s.in(t)
 				s.createOnly(change.from...)
 				victim := random1(random, change.from[:3])
 				rest := lists.Filter(change.from[:3], func(n string) bool { return n != victim })
@@ -123,7 +123,7 @@ func TestNodeKilledCreateIsUndoneFromElsewhere(t *testing.T) {
 		}
 		if !strings.Contains(r.err, "undo: ") && strings.Contains(s.conf("n1"), "cluster_name: prod") { // create was faster: start over
 			s.awaitWhole(2)
-			try(s, s.Reset(t.Context()))
+			s.try(s.Reset(t.Context()))
 			continue
 		}
 		if diff := cmp.Diff(before, s.state()); diff != "" {
@@ -177,7 +177,7 @@ func TestNodeMemberLostMidwayIsEndedFromElsewhere(t *testing.T) {
 	for _, change := range oneOf(t, 1, s.changes()) {
 		for _, fault := range oneOf(t, 0, faults) {
 			t.Run(change.name+" while "+fault.name, func(t *testing.T) {
-				s := &site{s.Lab, t, s.home}
+				s := s.in(t)
 				s.createOnly(change.from...)
 				watchers := s.watch("n1", "n2")
 				r := s.struck(random, change.steps, func(*os.Process) error { return fault.do(t.Context()) },
@@ -223,7 +223,7 @@ func TestNodeKilledChangeIsEndedFromElsewhere(t *testing.T) {
 	random := moments(t)
 	for _, change := range oneOf(t, 3, s.changes()) {
 		t.Run(change.name, func(t *testing.T) {
-			s := &site{s.Lab, t, s.home}
+			s := s.in(t)
 			var watchers []*watcher
 			anew, n := true, rounds(t, 2)
 			for i := range n {

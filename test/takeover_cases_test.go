@@ -84,7 +84,7 @@ func (s *foreignSite) changesWhileANodeIsOff() {
 	run(cli.ExitOK, "conf", "set", "totem.token", "3500")
 	run(cli.ExitOK, "link", "add", "1", "--network", s.Net(1).String(), "--address", third.Name+"="+s.Node(third.Name).Addr(1).String())
 
-	try(s.site, s.Node(third.Name).Boot(s.t.Context()))
+	s.try(s.Node(third.Name).Boot(s.t.Context()))
 	s.await("Pacemaker runs on the node that is locked out", func() bool {
 		return s.on(third.Name, "systemctl is-active pacemaker; true") == "active\n"
 	})
@@ -113,10 +113,10 @@ func TestNodeRequestsAreJudgedByTheClusterAsItIs(t *testing.T) {
 	s.must(cli.ExitOK, "-H", "n1", "add", "n2", "n3")
 
 	t.Run("a first-boot script runs again", func(t *testing.T) {
-		(&site{s.Lab, t, s.home}).mustOn("n1", cli.ExitOK, "create", "prod", "--if-missing")
+		(s.in(t)).mustOn("n1", cli.ExitOK, "create", "prod", "--if-missing")
 	})
 	t.Run("a finding gets worse", func(t *testing.T) {
-		s := &site{s.Lab, t, s.home}
+		s := s.in(t)
 		s.onEach(`sed -i '/token:/d; /^totem {/a token: 5000\nconsensus: 6000' ` + conf)
 		s.on("n1", "corosync-cfgtool -R")
 		if r := s.ctl("-H", "n1", "conf", "set", "totem.token", "30000", "--dry-run"); !strings.Contains(r.err, "consensus") {

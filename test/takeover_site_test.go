@@ -54,9 +54,9 @@ func runForeignCases(t *testing.T, cases []foreignCase, packages ...string) {
 			isUsed := false
 			for c := range queue {
 				t.Run(c.name, func(t *testing.T) {
-					s := (&site{whole.Part(names...), t, whole.home}).elsewhere()
+					s := (whole.only(names...).in(t)).elsewhere()
 					if isUsed {
-						try(s, s.Reset(t.Context()))
+						s.try(s.Reset(t.Context()))
 					}
 					isUsed = true
 					c.test(startForeign(s, c.style))
@@ -86,11 +86,11 @@ func startForeign(base *site, style styles.Style) *foreignSite {
 	members := s.hosts[:3]
 	for _, h := range members {
 		n := s.Node(h.Name)
-		try(s.site,
+		s.try(
 			n.WriteFile(conf, []byte(style.Conf(h, members)), 0o644),
 			n.WriteFile("/var/lib/pacemaker/cib/cib.xml", []byte(s.cib()), 0o600))
 		if style.HasKeyFile() {
-			try(s.site, n.WriteFile("/etc/corosync/authkey", []byte(strings.Repeat("key!", 32)), 0o400))
+			s.try(n.WriteFile("/etc/corosync/authkey", []byte(strings.Repeat("key!", 32)), 0o400))
 		}
 		s.on(h.Name, "chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml; systemctl start corosync")
 	}
@@ -108,10 +108,10 @@ systemctl reset-failed
 rm -f /etc/corosync/corosync.conf /var/lib/pacemaker/cib/*
 mkdir -p /usr/lib/ocf/resource.d/lab
 touch /var/log/fenced /var/log/resources`)
-	agent := strings.Replace(readFile(s.t, "testdata/pacemaker/fence_note"), "n1 n2 n3 n4", strings.Join(s.nodeNames(), " "), 1)
+	agent := strings.Replace(readFile(s.t, testdata+"pacemaker/fence_note"), "n1 n2 n3 n4", strings.Join(s.nodeNames(), " "), 1)
 	return errors.Join(err,
 		n.WriteFile("/usr/sbin/fence_note", []byte(agent), 0o755),
-		n.WriteFile("/usr/lib/ocf/resource.d/lab/Note", []byte(readFile(s.t, "testdata/pacemaker/Note")), 0o755))
+		n.WriteFile("/usr/lib/ocf/resource.d/lab/Note", []byte(readFile(s.t, testdata+"pacemaker/Note")), 0o755))
 }
 
 func (s *foreignSite) nodeNames() []string {
@@ -132,7 +132,7 @@ func (s *foreignSite) cib() string {
 	}
 	return strings.NewReplacer(
 		"@NODES@", strings.Join(nodes, "\n"), "@NAMES@", strings.Join(names, " "), "@FIRST@", names[0], "@SECOND@", names[1],
-	).Replace(readFile(s.t, "testdata/pacemaker/foreign_cib.xml"))
+	).Replace(readFile(s.t, testdata+"pacemaker/foreign_cib.xml"))
 }
 
 // onFirst runs a script on the first member, which stays throughout.
@@ -196,7 +196,7 @@ func (s *foreignSite) doctorWarnings() []ratedCause {
 // crash cuts the power of a member, and waits until the fence device has been called for it.
 func (s *foreignSite) crash(h styles.Host) {
 	s.t.Helper()
-	try(s.site, s.Node(h.Name).Kill(s.t.Context()))
+	s.try(s.Node(h.Name).Kill(s.t.Context()))
 	others := slices.DeleteFunc(s.names(), func(name string) bool { return name == h.Name })
 	s.await(h.Name+" is fenced", func() bool { return len(s.fenced(others...)) > 0 })
 	s.onFirst("crm_resource --wait --timeout 90s")
@@ -212,5 +212,5 @@ func (s *foreignSite) crash(h styles.Host) {
 // reinstall replaces a machine by an empty one with the same name and addresses.
 func (s *foreignSite) reinstall(h styles.Host) {
 	s.t.Helper()
-	try(s.site, s.Part(h.Name).Reset(s.t.Context()), s.install(s.Node(h.Name)))
+	s.try(s.Part(h.Name).Reset(s.t.Context()), s.install(s.Node(h.Name)))
 }

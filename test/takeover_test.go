@@ -106,7 +106,7 @@ func TestNodeCorosyncDecidesWhichStylesAreSound(t *testing.T) {
 	s.on("n1", qualifyHosts+"systemctl stop corosync; corosync-keygen; mkdir /root/styles")
 	hosts := hostsOf(s)
 	for _, style := range styles.All() {
-		try(s, s.Node("n1").WriteFile("/root/styles/"+style.String(), []byte(style.Conf(hosts[0], hosts)), 0o644))
+		s.try(s.Node("n1").WriteFile("/root/styles/"+style.String(), []byte(style.Conf(hosts[0], hosts)), 0o644))
 	}
 
 	accepted := strings.Fields(s.on("n1", `cd /root/styles; for f in *; do corosync -t -c "$f" >/dev/null 2>&1 && echo "$f"; done; true`))

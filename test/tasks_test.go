@@ -34,7 +34,7 @@ var notTried = map[string]string{
 //suite:containers 150s
 func TestNodeTasksPage(t *testing.T) {
 	t.Parallel()
-	page := codeBlock.ReplaceAllString(readFile(t, "../docs/recovery.md"), "")
+	page := codeBlock.ReplaceAllString(readFile(t, root+"docs/recovery.md"), "")
 	var shown []string
 	for _, m := range shownCommand.FindAllStringSubmatch(page, -1) {
 		shown = append(shown, strings.Join(strings.Fields(m[1]), " "))

@@ -28,11 +28,11 @@ func TestNodePVEUnreadSettings(t *testing.T) {
 		}
 	}
 	s.part("the recorded schemas are complete", func(s guestSite) {
-		program, err := os.ReadFile("../testdata/pve-schema/print.pl")
-		try(s.site, err)
-		sample, err := os.ReadFile("../testdata/pve-schema/settings.txt")
-		try(s.site, err)
-		try(s.site, s.Node("n1").WriteFile("/root/print.pl", program, 0o600))
+		program, err := os.ReadFile(root + "testdata/pve-schema/print.pl")
+		s.try(err)
+		sample, err := os.ReadFile(root + "testdata/pve-schema/settings.txt")
+		s.try(err)
+		s.try(s.Node("n1").WriteFile("/root/print.pl", program, 0o600))
 		for line := range strings.SplitSeq(strings.TrimSpace(s.on("n1", "perl /root/print.pl")), "\n") {
 			if !strings.Contains("\n"+string(sample), "\n"+line+"\n") {
 				s.t.Errorf("settings.txt lacks %q", line)

@@ -94,14 +94,14 @@ func (b *blindSite) breakTool(name string, fault toolFault, nodes []string) {
 		root := fmt.Sprintf("/proc/%d/root", b.Node(n).PID())
 		if fault.stub != "" {
 			stub := filepath.Join(stubDir, name)
-			try(b.site, b.Node(n).WriteFile(stub, []byte("#!/bin/sh\n"+fault.stub+"\n"), 0o755))
-			b.t.Cleanup(func() { try(b.site, os.Remove(root+stub)) })
+			b.try(b.Node(n).WriteFile(stub, []byte("#!/bin/sh\n"+fault.stub+"\n"), 0o755))
+			b.t.Cleanup(func() { b.try(os.Remove(root + stub)) })
 			continue
 		}
 		paths, _ := filepath.Glob(root + "/usr/*bin/" + name)
 		for _, path := range paths {
-			try(b.site, os.Rename(path, path+".away"))
-			b.t.Cleanup(func() { try(b.site, os.Rename(path+".away", path)) })
+			b.try(os.Rename(path, path+".away"))
+			b.t.Cleanup(func() { b.try(os.Rename(path+".away", path)) })
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (b *blindSite) checkEachFault(name string, failsOn ...string) {
 // checkTool breaks a program on some nodes, and judges every command that calls it.
 func (b *blindSite) checkTool(name string, fault toolFault, nodes ...string) {
 	b.t.Run(fmt.Sprintf("%s %s on %s", name, fault.name, strings.Join(nodes, ",")), func(t *testing.T) {
-		b := &blindSite{&site{b.Lab, t, b.home}, b.healthy, b.callers}
+		b := &blindSite{b.in(t), b.healthy, b.callers}
 		b.breakTool(name, fault, nodes)
 
 		cause := `\b` + regexp.QuoteMeta(name) + `\b`

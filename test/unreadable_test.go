@@ -64,7 +64,7 @@ func TestNodeMainCommandsOnAnUnreadableCluster(t *testing.T) {
 // blindSiteForOtherCommands prepares a cluster for otherCommands. There are so many that each fault has its own test.
 func blindSiteForOtherCommands(t *testing.T) *blindSite {
 	s := siteWithASpareNode(t)
-	try(s, os.WriteFile(s.Home()+"/cluster.yaml", []byte(s.must(cli.ExitOK, "export").out), 0o600))
+	s.try(os.WriteFile(s.Home()+"/cluster.yaml", []byte(s.must(cli.ExitOK, "export").out), 0o600))
 	return newBlindSite(s, otherCommands(s))
 }
 
@@ -129,8 +129,8 @@ func TestNodeUnreadableQuorumDevice(t *testing.T) {
 func TestNodeUnknownIsNotDown(t *testing.T) {
 	t.Parallel()
 	s := siteWithASpareNode(t)
-	t.Run("without root", func(t *testing.T) { (&site{s.Lab, t, s.home}).checkWithoutRoot() })
-	t.Run("outside systemd", func(t *testing.T) { (&site{s.Lab, t, s.home}).checkOutsideSystemd() })
+	t.Run("without root", func(t *testing.T) { (s.in(t)).checkWithoutRoot() })
+	t.Run("outside systemd", func(t *testing.T) { (s.in(t)).checkOutsideSystemd() })
 }
 
 func (s *site) checkWithoutRoot() {

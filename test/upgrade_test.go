@@ -149,7 +149,7 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 	t.Log("power off, and start")
 	s.says(ctl(cli.ExitOK, "stop", "--poweroff", "--yes", "n3"), "powering off: n3")
 	s.await("n3 is off", func() bool { return s.Node("n3").State() == lab.Off })
-	try(s, s.Node("n3").Boot(t.Context()))
+	s.try(s.Node("n3").Boot(t.Context()))
 	s.says(ctl(cli.ExitOK, "start", "n3"), "out of standby")
 	s.on("n1", "crm_resource --wait")
 	if got := s.standbyNodes(); got != "n2" {
@@ -193,7 +193,7 @@ func (s *site) checkUPSHook() {
 	s.t.Log("another clusterctl waits for a drain that is stuck")
 	s.on("n3", "touch /run/hang-db")
 	rival := s.command(s.t.Context(), "reboot", "n3", "--yes")
-	try(s, rival.Start())
+	s.try(rival.Start())
 	s.await("the drain", func() bool { return strings.Contains(s.standbyNodes(), "n3") })
 	s.says(s.must(cli.ExitOK, append(hook, "20s")...), "locked by", "powering off: n1, n2, n3")
 	s.await("n3 is off", func() bool { return s.Node("n3").State() == lab.Off })
@@ -235,10 +235,10 @@ func TestNodeUpgradePauses(t *testing.T) {
 	s.wantTurns(map[string]string{"n1": "2/1", "n2": "1/0"})
 
 	t.Log("the node returns without a link")
-	try(s, s.Node("n1").Cut(t.Context(), 1))
+	s.try(s.Node("n1").Cut(t.Context(), 1))
 	s.on("n1", "systemctl -q unmask ssh.service ssh.socket; systemctl start ssh")
 	s.says(other.must(cli.ExitPartial, resume...), "link 1 to n")
-	try(s, s.Node("n1").Heal(t.Context(), 1))
+	s.try(s.Node("n1").Heal(t.Context(), 1))
 
 	t.Log("the admin's check fails")
 	s.says(s.must(cli.ExitPartial, "op", "resume", "--after-each", "echo checked $CLUSTERCTL_NODE; exit 1"), "checked n1")
@@ -262,7 +262,7 @@ func TestNodeUpgradePauses(t *testing.T) {
 
 	t.Log("a node reboots itself")
 	n2 := s.Node("n2")
-	try(s, n2.CopyIn(tool, "/usr/local/bin/clusterctl"),
+	s.try(n2.CopyIn(tool, "/usr/local/bin/clusterctl"),
 		n2.WriteFile("/root/.ssh/id_ed25519", []byte(readFile(t, s.Home()+"/.ssh/id_ed25519")), 0o600))
 	out, _ := n2.Run(t.Context(), "clusterctl --accept-new-host-keys reboot n2 --yes --healthy-for 1s 2>&1; true") // it may be cut off
 	s.says(result{out: out}, "will be interrupted by the reboot", "After the reboot, resume the operation")
@@ -273,7 +273,7 @@ func TestNodeUpgradePauses(t *testing.T) {
 	s.says(s.must(cli.ExitOK, "stop", "--all", "--poweroff", "--yes"), "powering off: n1, n2")
 	for _, name := range []string{"n1", "n2"} {
 		s.await(name+" is off", func() bool { return s.Node(name).State() == lab.Off })
-		try(s, s.Node(name).Boot(t.Context()))
+		s.try(s.Node(name).Boot(t.Context()))
 	}
 	s.must(cli.ExitOK, "start", "--all")
 }

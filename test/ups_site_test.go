@@ -81,9 +81,9 @@ func (s *site) connectUPS() {
 
 func (s *site) monitorUPS(name, role string) {
 	s.t.Helper()
-	try(s, s.Node(name).WriteFile(upsHook, []byte(readFile(s.t, examples+"nut/ups-shutdown.sh")), 0o755))
+	s.try(s.Node(name).WriteFile(upsHook, []byte(readFile(s.t, examples+"nut/ups-shutdown.sh")), 0o755))
 	for _, unit := range []string{"ups-shutdown.path", "ups-shutdown.service"} {
-		try(s, s.Node(name).WriteFile("/etc/systemd/system/"+unit, []byte(readFile(s.t, examples+"nut/"+unit)), 0o644))
+		s.try(s.Node(name).WriteFile("/etc/systemd/system/"+unit, []byte(readFile(s.t, examples+"nut/"+unit)), 0o644))
 	}
 	s.on(name, "systemctl -q enable --now ups-shutdown.path")
 	s.on(name, fmt.Sprintf(startUPSMonitor, role))
@@ -151,7 +151,7 @@ func (s *site) failMains(battery time.Duration) outage {
 // unplug cuts the power of a machine. A container that is off would still answer pings.
 func (s *site) unplug(name string) {
 	s.t.Helper()
-	try(s, s.Node(name).Kill(s.t.Context()), s.Node(name).CutAll(s.t.Context()))
+	s.try(s.Node(name).Kill(s.t.Context()), s.Node(name).CutAll(s.t.Context()))
 }
 
 func (o outage) String() string {
@@ -200,7 +200,7 @@ func (s *site) logShutdown(o outage) {
 	since := o.began.UTC().Format("Jan 02 15:04:05")
 	for name := range o.off {
 		journal, err := s.Node(name).Journal(s.t.Context())
-		try(s, err)
+		s.try(err)
 		var lines []string
 		for line := range strings.Lines(journal) {
 			isOurs := func(tag string) bool { return strings.Contains(line, " "+name+" "+tag+"[") }
@@ -215,7 +215,7 @@ func (s *site) logShutdown(o outage) {
 // restoreMains boots all machines.
 func (s *site) restoreMains() {
 	s.t.Helper()
-	try(s, s.Node(upsNode).WriteFile(upsState, []byte("ups.status: OL\n"), 0o644))
+	s.try(s.Node(upsNode).WriteFile(upsState, []byte("ups.status: OL\n"), 0o644))
 	s.each(func(n *lab.Node) error { return n.HealAll(s.t.Context()) })
 	s.each(func(n *lab.Node) error { return n.Boot(s.t.Context()) })
 }

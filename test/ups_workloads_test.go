@@ -65,7 +65,7 @@ func newCephUPSSite(t *testing.T, suite string) cephUPSSite {
 	s.installCeph(all, "n1", "n2")
 	key := s.on("n1", "cat /etc/ceph/ceph.client.admin.keyring")
 	for _, n := range s.Nodes() {
-		try(all, n.WriteFile("/root/writer.py", []byte(writerProgram), 0o644), n.WriteFile("/root/writer.keyring", []byte(key), 0o600))
+		all.try(n.WriteFile("/root/writer.py", []byte(writerProgram), 0o644), n.WriteFile("/root/writer.keyring", []byte(key), 0o600))
 		s.makeAdminMachine(n.Name())
 	}
 	s.onEach(installWriter)
@@ -77,7 +77,7 @@ func newCephUPSSite(t *testing.T, suite string) cephUPSSite {
 
 // powerCut runs a case. Each begins and ends with a cluster that serves.
 func (s cephUPSSite) powerCut(name string, run func(cephUPSSite)) {
-	s.t.Run(name, func(t *testing.T) { run(cephUPSSite{cephSite{&site{s.Lab, t, s.home}, s.client}}) })
+	s.t.Run(name, func(t *testing.T) { run(cephUPSSite{cephSite{s.in(t), s.client}}) })
 }
 
 func (s cephUPSSite) awaitWrites() {
@@ -93,7 +93,7 @@ func (s cephUPSSite) flags() string {
 		Flags []string            `json:"flags_set"`
 		Nodes map[string][]string `json:"crush_node_flags"`
 	}
-	try(s.site, json.Unmarshal([]byte(s.ceph("osd dump --format json")), &dump))
+	s.try(json.Unmarshal([]byte(s.ceph("osd dump --format json")), &dump))
 	flags := slices.DeleteFunc(dump.Flags, func(flag string) bool { return !strings.HasPrefix(flag, "no") && !strings.HasPrefix(flag, "pause") })
 	for name, set := range dump.Nodes {
 		flags = append(flags, name+":"+strings.Join(set, ","))
@@ -120,7 +120,7 @@ func (s cephUPSSite) checkRecovered(adminFlags string) {
 	s.wantNoout("")
 
 	confirmed := s.readLog("/var/log/confirmed")
-	try(s.site, s.client.WriteFile("/root/confirmed", []byte(strings.Join(confirmed, "")), 0o644),
+	s.try(s.client.WriteFile("/root/confirmed", []byte(strings.Join(confirmed, "")), 0o644),
 		s.client.WriteFile("/root/read.py", []byte(readConfirmed), 0o644))
 	s.on("n1", "timeout 120 python3 /root/read.py")
 	s.t.Logf("all %d confirmed writes are there, %.0f s after the boot", len(confirmed), time.Since(began).Seconds())
@@ -222,15 +222,15 @@ func (s cephUPSSite) checkOSDIsMissed() {
 func (s cephUPSSite) startAllWhileOSDIsAway() {
 	s.t.Helper()
 	output, err := os.Create(filepath.Join(s.t.TempDir(), "output"))
-	try(s.site, err)
+	s.try(err)
 	defer output.Close()
 	start := s.command(s.t.Context(), "start", "--all")
 	start.Stdout, start.Stderr = output, output
-	try(s.site, start.Start())
+	s.try(start.Start())
 	defer func() { s.t.Log(readFile(s.t, output.Name())) }()
 	s.await("start --all names the OSD", func() bool { return strings.Contains(readFile(s.t, output.Name()), "osd.3") })
 	s.on("n3", "systemctl -q unmask ceph-osd@3; systemctl start ceph-osd@3")
-	try(s.site, start.Wait())
+	s.try(start.Wait())
 }
 
 //suite:workloads 360s

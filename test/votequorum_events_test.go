@@ -143,7 +143,7 @@ func (tr *trace) install() *traceEvent {
 
 func (tr *trace) installOn(ids []votequorum.ID, f *traceFile) *traceEvent {
 	for _, id := range ids {
-		try(tr.s, tr.node(id).WriteFile(node.ConfPath, []byte(f.text), 0o644))
+		tr.s.try(tr.node(id).WriteFile(node.ConfPath, []byte(f.text), 0o644))
 		tr.installed[id] = f
 	}
 	return &traceEvent{"install", fmt.Sprint(f, " on ", ids), func(s votequorum.State) []votequorum.State {
@@ -257,7 +257,7 @@ func (tr *trace) toggleArbiter() *traceEvent {
 func (tr *trace) setArbiter(isUp bool) *traceEvent {
 	verb := startOrStop(isUp)
 	_, err := tr.arbiter.Run(tr.s.t.Context(), fmt.Sprintf("systemctl %s qnetd@%d", verb, tr.port))
-	try(tr.s, err)
+	tr.s.try(err)
 	tr.isArbiterUp = isUp
 	return &traceEvent{verb + " arbiter", "", func(s votequorum.State) []votequorum.State { return s.SetArbiter(isUp) }}
 }

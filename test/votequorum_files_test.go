@@ -98,7 +98,7 @@ func (tr *trace) randomFile(nodes int) *traceFile {
 
 	f.text = tr.textOf(f)
 	parsed, err := corosyncconf.Parse("", []byte(f.text))
-	try(tr.s, err)
+	tr.s.try(err)
 	f.model = votequorum.NewFile(parsed, parsed.Config())
 	if unmodelled := f.model.Unmodelled(); len(unmodelled) > 0 {
 		tr.s.t.Fatalf("the model does not know %v", unmodelled)

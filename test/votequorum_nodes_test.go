@@ -97,7 +97,7 @@ func (tr *trace) setFirewalls() {
 		}
 	}
 	changes.Wait()
-	try(tr.s, errors.Join(errs...))
+	tr.s.try(errors.Join(errs...))
 }
 
 // sighting is what the tools of a running node say.
@@ -146,7 +146,7 @@ func (tr *trace) readCmap() {
 
 		var err error
 		seen.memberships, err = strconv.Atoi(seen.cmap[memberships])
-		try(tr.s, err)
+		tr.s.try(err)
 		tr.seen[id] = seen
 	}
 }

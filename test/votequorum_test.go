@@ -38,7 +38,7 @@ func TestNodeVotequorumAgreesWithItsModel(t *testing.T) {
 	clusters := min(max(*traceCount/2, 1), 6) // a trace waits most of the time, so several run side by side
 	s := newSite(t, lab.Options{Nodes: clusters * nodesPerTrace, Links: 1, Arbiter: true})
 	s.onEach(prepareForTraces)
-	try(s, s.Arbiter().WriteFile("/etc/systemd/system/qnetd@.service", []byte(qnetdOnPort), 0o644))
+	s.try(s.Arbiter().WriteFile("/etc/systemd/system/qnetd@.service", []byte(qnetdOnPort), 0o644))
 
 	seeds := make(chan int, *traceCount)
 	for i := range *traceCount {

@@ -107,7 +107,7 @@ func (w *labWalker) applyEvent(name string, args []string) {
 	case "crash":
 		w.watch.cutPower(args[0])
 	case "boot":
-		try(w.site, w.Node(args[0]).Boot(w.t.Context()))
+		w.try(w.Node(args[0]).Boot(w.t.Context()))
 		w.setFirewalls() // until now, only the other sides have dropped packets
 	case "kill":
 		w.on(args[0], "systemctl kill -s KILL corosync")
@@ -120,7 +120,7 @@ func (w *labWalker) applyEvent(name string, args []string) {
 	case "systemctl-start":
 		w.on(args[0], "systemctl start corosync; true")
 	case "edit":
-		try(w.site, w.Node(args[0]).WriteFile(node.ConfPath, []byte(sim.Edited(w.conf(args[0]))), 0o644))
+		w.try(w.Node(args[0]).WriteFile(node.ConfPath, []byte(sim.Edited(w.conf(args[0]))), 0o644))
 	case "cfgtool-R":
 		w.on(args[0], "corosync-cfgtool -R; true")
 	default:

@@ -34,7 +34,7 @@ func TestNodePVEWhatIf(t *testing.T) {
 	}
 	s.mentions(s.run(cli.ExitOK, "whatif", "node", "n1"), "node n1 yes the others none vm:100: n1 -> n2 - 137 s")
 
-	try(s.site, errors.Join(s.Node("n1").CutAll(t.Context()), s.Node("n1").Kill(t.Context())))
+	s.try(errors.Join(s.Node("n1").CutAll(t.Context()), s.Node("n1").Kill(t.Context())))
 	began := time.Now()
 	for s.nodeOf(100) == "n1" && time.Since(began) < 2*137*time.Second {
 		time.Sleep(time.Second)

@@ -112,9 +112,9 @@ func newTrialSite(t *testing.T, c trialCluster) trialSite {
 	t.Helper()
 	s := newSite(t, c.options())
 	fencing, err := s.StartFencing(t.Context())
-	try(s, err)
+	s.try(err)
 	t.Cleanup(fencing.Stop)
-	try(s, c.start(t.Context(), s.Lab))
+	s.try(c.start(t.Context(), s.Lab))
 	return trialSite{s, c, fencing}
 }
 
@@ -172,7 +172,7 @@ func (s trialSite) observe(kind string, isMembershipKept bool) aftermath {
 func (s trialSite) strike(o cluster.FailureOutcome) {
 	ctx := s.t.Context()
 	if o.Kind == "arbiter" {
-		try(s.site, s.Arbiter().CutAll(ctx))
+		s.try(s.Arbiter().CutAll(ctx))
 		return
 	}
 	s.each(func(n *lab.Node) error {
@@ -200,7 +200,7 @@ func (s trialSite) mend() {
 	s.t.Helper()
 	ctx := s.t.Context()
 	if s.Arbiter() != nil {
-		try(s.site, s.Arbiter().HealAll(ctx))
+		s.try(s.Arbiter().HealAll(ctx))
 	}
 	s.each(func(n *lab.Node) error { return errors.Join(n.HealAll(ctx), n.Firewall(ctx)) })
 	s.await("the cluster is whole", func() bool {

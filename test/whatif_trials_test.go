@@ -130,10 +130,10 @@ func (s *site) signalDrill(signal os.Signal, code string, args ...string) {
 	cmd := s.command(s.t.Context(), append([]string{"drill", "--yes"}, args...)...)
 	var printed strings.Builder
 	cmd.Stderr = &printed
-	try(s, cmd.Start())
+	s.try(cmd.Start())
 	defer func() { s.t.Logf("drill %v, %v:\n%s", args, signal, &printed) }()
 	s.await("the drill shows", func() bool { return strings.Contains(s.on("n1", code), "drill") })
-	try(s, cmd.Process.Signal(signal))
+	s.try(cmd.Process.Signal(signal))
 	if cmd.Wait() == nil || signal == syscall.SIGTERM && !strings.Contains(printed.String(), "the simulated failure was ended early") {
 		s.t.Error("the drill has exited with 0, or does not say what it has left")
 	}
@@ -152,7 +152,7 @@ func (s trialSite) drillAndBoot(fenced string, args ...string) result {
 	}()
 	r := s.must(cli.ExitOK, append([]string{"drill", "--yes", "--timeout", "90s"}, args...)...)
 	s.t.Logf("drill %v: %v", args, r)
-	try(s.site, <-booted)
+	s.try(<-booted)
 	s.awaitNoTraceOfADrill()
 	return r
 }

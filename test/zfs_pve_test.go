@@ -90,7 +90,7 @@ func TestNodePVELinkedClonesAndReplicasOnZFS(t *testing.T) {
 		name string
 		run  func(pveSite)
 	}{{"clones", checkLinkedClones}, {"replica", recoverFromRealReplica}} {
-		t.Run(part.name, func(t *testing.T) { part.run(pveSite{&site{s.Lab, t, s.home}}) }) // unlike step, this goes on after a failure
+		t.Run(part.name, func(t *testing.T) { part.run(pveSite{s.in(t)}) }) // unlike step, this goes on after a failure
 	}
 }
 
@@ -127,7 +127,7 @@ func recoverFromRealReplica(s pveSite) {
 	s.on("n1", "head -c 24M /dev/urandom >"+root+`/newer && printf '\trate 1\n' >>/etc/pve/replication.cfg && zpool sync && sync`)
 	s.on("n1", "systemd-run pvesr run --id 400-0")
 	s.on("n2", `timeout 600 sh -c 'until zfs list rpool/data/subvol-400-disk-0/%recv >/dev/null 2>&1; do sleep 1; done'`)
-	try(s.site, s.Node("n1").Kill(s.t.Context()))
+	s.try(s.Node("n1").Kill(s.t.Context()))
 	s.await("n2 has no quorum", func() bool { return s.on("n2", "stat -c %a /etc/pve/local") == "555\n" })
 
 	onN2("expected", "1")
@@ -137,7 +137,7 @@ func recoverFromRealReplica(s pveSite) {
 	s.hasOutput("n2", "pgrep -cf '/pvesm [i]mport'; true", "0") // it would roll the disk back when its connection times out
 	s.on("n2", "test ! -e "+root+"/newer && touch "+root+"/recovered")
 
-	try(s.site, s.Node("n1").Boot(s.t.Context()))
+	s.try(s.Node("n1").Boot(s.t.Context()))
 	s.on("n1", "modprobe zfs && { zpool list rpool || zpool import -f -d /srv/disk rpool; }") // a tree may import it at boot
 	hasContainer("n1", "0")
 	s.on("n2", "pvesr run") // a round of the scheduler
