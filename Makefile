@@ -141,16 +141,16 @@ sim: ## many schedules of faults in the simulator
 # six of them. Then BREAKAGES random breakages from SEED on, which a script repairs as doctor says.
 BREAKAGES ?= 40
 faults: setup ## plant faults on nodes, and ask doctor
-	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node -count=1 -parallel 3 -timeout 60m -run TestNodeDoctorNamesPlantedFaults -v ./test
-	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \
+	CLUSTERCTL_ROUNDS=1 $(GO) test -tags node -count=1 -parallel 3 -timeout 60m -run TestNodeDoctorNamesPlantedFaults -v ./test/e2e/corosync
+	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test/e2e/breakages \
 		-breakages $(BREAKAGES) -first-breakage $(or $(SEED),2000)
 
 recordings: setup ## record one real cluster for each class of breakage, which make test replays
-	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test \
+	$(GO) test -tags node -count=1 -parallel 3 -timeout 0 -run TestNodeDoctorRepairsDrawnBreakages -v ./test/e2e/breakages \
 		-breakages 1000 -each-breakage '$(or $(CLASS),.)' -record '$(CURDIR)/testdata/recordings'
 
 recordings-pve: setup ## record what Proxmox VE answers to the main commands; needs CLUSTERCTL_PVE_TREE
-	$(GO) test -tags node -count=1 -timeout 0 -v ./test -record '$(CURDIR)/testdata/recordings' \
+	$(GO) test -tags node -count=1 -timeout 0 -v ./test/e2e/pve -record '$(CURDIR)/testdata/recordings' \
 		-run 'TestNodePVE(EqualStorageAndJobsBecomeOne|JoinDissolvesAOneNodeCluster|OnlyGuestsThatAreDownAreRecovered)'
 
 lint: ## run go vet, golangci-lint, ShellCheck and shfmt

@@ -30,11 +30,11 @@ queue) go_with_lab run ./test/bench -n 1 --queue ;;
 upgrade) go_with_lab run ./test/bench --upgrade ;;
 postgres) go_with_lab run ./test/bench -n 1 --postgres "${NODES:-2}" ;;
 pve)
-  go_with_lab test -tags node -count=1 -timeout 80m -v -run '^TestBenchPVE' ./test
+  go_with_lab test -tags node -count=1 -timeout 80m -v -run '^TestBenchPVE' ./test/e2e/pve
   "${GO:-go}" test -run '^$' -bench ThousandGuests ./cluster/assess/verdict
   ;;
 growth) go_with_lab run ./test/bench --growth ;;
-dead-node) go_with_lab test -tags node -count=1 -v -run '^TestBenchStatusWithADeadNode$' ./test ;;
+dead-node) go_with_lab test -tags node -count=1 -v -run '^TestBenchStatusWithADeadNode$' ./test/e2e/corosync ;;
 parser) go_with_lab test -tags node -run '^$' -bench . ./test/oracle ;;
 '') usage ;;
 *)

@@ -34,7 +34,7 @@ part verdicts "$go" test -vet=off ./cluster/assess/verdict -count=1 -timeout 0 -
 part mutation make mutate SEED="$night" N=20 MUTATE_FLAGS='-budget 1m -min 40'
 part fuzzing make fuzz FUZZTIME=10s
 part nodes "$go" run ./test/suite/run -night "$night" nightly
-part breakages "$go" test -vet=off -tags node ./test -count=1 -parallel 2 -timeout 1h -run TestNodeDoctorRepairsDrawnBreakages \
+part breakages "$go" test -vet=off -tags node ./test/e2e/breakages -count=1 -parallel 2 -timeout 1h -run TestNodeDoctorRepairsDrawnBreakages \
   -args -breakages 4 -first-breakage $((night * 10))
 
 if [ -n "$failed" ]; then

@@ -29,7 +29,7 @@ func TestOnlyWhatIsPrintedMayBeShown(t *testing.T) {
 func TestEveryShownOutputHasATest(t *testing.T) {
 	t.Chdir(root(t))
 	var tests strings.Builder
-	for _, file := range glob(t, "test/*_test.go", "cmd/clusterctl/*_test.go") {
+	for _, file := range glob(t, "test/e2e/*/*.go", "cmd/clusterctl/*_test.go") {
 		tests.WriteString(read(t, file))
 	}
 	prompt := regexp.MustCompile(`(?m)^\$ (clusterctl .*)$`)
@@ -38,8 +38,8 @@ func TestEveryShownOutputHasATest(t *testing.T) {
 			continue // a test follows the whole page
 		}
 		for _, m := range prompt.FindAllStringSubmatch(read(t, page), -1) {
-			if arguments := fmt.Sprintf("t, %q, %q,", page, m[1]); !strings.Contains(tests.String(), arguments) {
-				t.Errorf("no test calls manual.Check(%s ...)", arguments)
+			if arguments := fmt.Sprintf(", %q, %q,", page, m[1]); !strings.Contains(tests.String(), arguments) {
+				t.Errorf("no test calls manual.Check(t%s ...)", arguments)
 			}
 		}
 	}

@@ -1,5 +1,0 @@
-// Package test has the end-to-end tests: they build clusterctl and run it against the nodes of a lab.
-//
-// They need root and the build tag node, and each names its suite in a comment. Run them with -count=1,
-// because Go's test cache does not notice changes of the program. docs/dev/testing.md has the commands.
-package test

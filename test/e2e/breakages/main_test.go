@@ -1,0 +1,11 @@
+//go:build linux && node
+
+package breakages
+
+import (
+	"testing"
+
+	"clusterctl/test/e2e/site"
+)
+
+func TestMain(m *testing.M) { site.Main(m) }

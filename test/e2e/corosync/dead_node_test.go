@@ -1,0 +1,112 @@
+//go:build linux && node
+
+package corosync
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
+	"clusterctl/test/e2e/site"
+	"clusterctl/test/lab"
+)
+
+// waysToTheCluster are the flags for the saved cluster, whose nodes are dialled at once, and for one member that names the others.
+var waysToTheCluster = [][]string{{"-c", "prod"}, {"-H", "n1"}}
+
+// status waits only briefly for a dead node, and still finds one that is alive and far away.
+//
+//suite:containers 35s ci
+func TestNodeStatusWithADeadNode(t *testing.T) {
+	t.Parallel()
+	s := site.New(t, lab.Options{Nodes: 3, Links: 2})
+	s.Must(cli.ExitOK, s.Create()...)
+	silenceLastNode(s)
+
+	for _, flags := range waysToTheCluster {
+		ps := s.Status(flags...).Problems
+		if len(ps) != 1 || !ps.HasCode(problem.CodeUnreachable, "n3") || !strings.Contains(ps[0].Message, "timed out after 1.5s") {
+			t.Errorf("%v: %v", flags, ps)
+		}
+	}
+	if r := s.Must(cli.ExitOK, "nodes"); !strings.Contains(r.Err, "timed out after 1.5s") {
+		t.Errorf("nodes does not say how long it waited: %v", r)
+	}
+	if r := s.Must(cli.ExitBad, "status", "--connect-timeout", "4s"); strings.Contains(r.Out, "1.5s") {
+		t.Errorf("--connect-timeout does not restore the full wait: %v", r)
+	}
+	if r := s.Must(cli.ExitUnreachable, "start", "n3"); strings.Contains(r.Err, "1.5s") {
+		t.Errorf("a change does not wait in full: %v", r)
+	}
+
+	t.Log("SSH reaches n3 only through another member, at its last address")
+	s.Try(s.Node("n3").Firewall(t.Context(), "iifname link1 tcp dport 22 accept", "iifname != lo drop"))
+	checkSplitIsReported(s)
+
+	checkDistantSplit(s)
+}
+
+// make bench BENCH=dead-node runs it.
+func TestBenchStatusWithADeadNode(t *testing.T) {
+	s := site.New(t, lab.Options{Nodes: 3, Links: 2})
+	s.Must(cli.ExitOK, s.Create()...)
+	s.Healthy()
+	var healthy []time.Duration
+	for _, flags := range waysToTheCluster {
+		healthy = append(healthy, timeStatus(s, cli.ExitOK, flags))
+	}
+
+	silenceLastNode(s)
+	for i, flags := range waysToTheCluster {
+		dead := timeStatus(s, cli.ExitBad, flags)
+		t.Logf("status %v: %v when healthy, %v with a dead node", flags, healthy[i], dead)
+		if dead-healthy[i] > 2*time.Second {
+			t.Error("a dead node may cost 2 s at most")
+		}
+	}
+	checkDistantSplit(s)
+}
+
+// timeStatus returns the median time of five runs.
+func timeStatus(s *site.Site, code int, flags []string) time.Duration {
+	var times []time.Duration
+	for range 5 {
+		began := time.Now()
+		s.Must(code, append([]string{"status"}, flags...)...)
+		times = append(times, time.Since(began))
+	}
+	slices.Sort(times)
+	return times[2].Round(time.Millisecond)
+}
+
+// silenceLastNode makes n3 drop all packets, and waits until the others have dropped it.
+func silenceLastNode(s *site.Site) {
+	s.Try(s.Node("n3").Firewall(s.T.Context(), "iifname != lo drop"))
+	s.SeesMembers("n1", 2)
+	s.SeesMembers("n2", 2)
+	s.SeesMembers("n3", 1)
+}
+
+// checkDistantSplit lets SSH reach the silenced node again, with a latency of 300 ms in each direction.
+func checkDistantSplit(s *site.Site) {
+	ctx, cancel := context.WithCancel(s.T.Context())
+	defer cancel()
+	n3 := s.Node("n3")
+	s.Try(n3.Firewall(ctx, "iifname { link0, link1 } drop"), n3.Delay(ctx, 2*300*time.Millisecond))
+	checkSplitIsReported(s)
+}
+
+func checkSplitIsReported(s *site.Site) {
+	s.T.Helper()
+	for _, flags := range waysToTheCluster {
+		if st := s.Status(flags...); !cmp.Equal(st.Partitions, [][]string{{"n1", "n2"}, {"n3"}}) {
+			s.T.Errorf("%v: partitions %v, problems: %v", flags, st.Partitions, st.Problems)
+		}
+	}
+}

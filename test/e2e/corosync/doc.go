@@ -1,0 +1,2 @@
+// Package corosync has the node tests whose clusters run no resource manager.
+package corosync

@@ -1,0 +1,2 @@
+// Package pacemaker has the node tests whose clusters run Pacemaker.
+package pacemaker

@@ -1,0 +1,51 @@
+//go:build linux && node
+
+package pacemaker
+
+import (
+	"testing"
+
+	"clusterctl/internal/cli"
+	"clusterctl/test/e2e/site"
+	"clusterctl/test/lab"
+)
+
+// Without wait_for_all, one of two nodes has quorum as soon as it starts. Its Pacemaker would fence the other node.
+//
+//suite:containers 150s ci
+func TestNodePacemakerNeverStartsAlone(t *testing.T) {
+	t.Parallel()
+	s := site.NewFenced(t, lab.Options{Nodes: 2, Links: 1})
+	const loneStarts = "--accept=second-quorum"
+	s.Must(cli.ExitOK, "conf", "set", "quorum.wait_for_all", "0", "--restart", "--yes", loneStarts)
+	const cutOff = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; }'
+nft add rule inet cut in iif link0 drop`
+	for _, version := range []int{1, 2} {
+		s.Try(s.Node("n2").OfferPackage(t.Context(), version, cutOff))
+	}
+	s.On("n2", dependentUnits)
+	checkStopped := func() {
+		t.Helper()
+		if got := s.On("n2", "systemctl is-active pacemaker || true"); got != "inactive\n" {
+			t.Errorf("pacemaker on n2 is %s", got)
+		}
+		checkDependents(s, "n2", "direct indirect")
+	}
+
+	s.Says(s.Must(cli.ExitPartial, append([]string{"upgrade", "n2", loneStarts}, site.QuickTurns...)...), "is paused")
+	undo := s.Ctl("op", "undo", "--yes", loneStarts)
+	checkStopped()
+	s.Says(undo, "could fence the other nodes", "cannot see n1", "pacemaker is no longer running", "clusterctl start n2")
+	s.Says(s.Must(cli.ExitFailed, "start", "n2", loneStarts), "split brain")
+	checkStopped()
+
+	s.On("n2", "nft delete table inet cut")
+	s.AwaitWhole(1)
+	s.Must(cli.ExitOK, "start", "n2", loneStarts)
+	s.GoodStatus()
+	checkDependents(s, "n2", "direct indirect paced eager")
+	if got := standbyNodes(s); got != "" {
+		t.Errorf("in standby: %q", got)
+	}
+	s.CheckUnharmed()
+}
