@@ -94,7 +94,7 @@ func (b AddressBook) keepJumpHosts(v *view.View, name string, left, names []stri
 		if len(behind) > 0 {
 			remedy := howto.Join(howto.Step("Before you power off this node, update HostName and ProxyJump in "+b.Contacts.Path(name)),
 				howto.Or("Alternatively, use -H to connect to a member"))
-			ps.WarnWith("", gone.Name, remedy,
+			ps.Warn("", gone.Name, remedy,
 				"the node has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
 		}
 	}
@@ -118,7 +118,7 @@ func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Proble
 	rememberKeys := func(c *connect.Connector, n node.PlanNode, e ssh.Endpoint) ssh.Endpoint {
 		e, err := c.Dialer.RememberMove(e, n.MovesTo)
 		if err != nil {
-			ps.Warn(problem.CodeHostKey, n.Name, "Accept the node's host key when you connect to its new address.", "%v", err)
+			ps.Warn(problem.CodeHostKey, n.Name, howto.Step("Accept the node's host key when you connect to its new address"), "%v", err)
 		}
 		return e
 	}
@@ -237,7 +237,7 @@ func notRemembered(err error) problem.Problems {
 	if err == nil {
 		return nil
 	}
-	return problem.Problems{{Severity: problem.Warning, Message: err.Error(), Remedy: "Use -H instead of -c."}}
+	return problem.Problems{{Severity: problem.Warning, Message: err.Error(), Remedy: howto.Step("Use -H instead of -c")}}
 }
 
 // Known is the cluster that a name stands for in this account: see Contacts. It is

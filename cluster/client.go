@@ -35,7 +35,7 @@ type Client struct {
 	// read are reported only if it also has the method Reading(what string) (end func(error)).
 	Report operation.Reporter
 	// Complete completes the commands in warnings. It may be nil.
-	Complete problem.CompleteCommand
+	Complete howto.CompleteCommand
 	// Reached is called with the address at which a node was reached. It may be nil.
 	Reached func(name, address string)
 	// LeftUndone is called when a call has succeeded, but could do only a part of its job. It gets the warnings
@@ -196,7 +196,7 @@ func (c *Client) warn(p problem.Problem) {
 		p = problem.Problems{p}.WithCommands(c.Complete)[0]
 	}
 	finding := problem.Problem{Node: p.Node, Message: p.Message}
-	howto.Warn(c.reporter(), "warning: "+finding.String(), p.HowTo())
+	howto.Warn(c.reporter(), "warning: "+finding.String(), p.Remedy)
 }
 
 // reportUndone passes the warnings that name an undone part of the job to LeftUndone.
@@ -227,7 +227,7 @@ func asError(ps problem.Problems) error {
 }
 
 // complete is Complete, or changes nothing if that is nil.
-func (c *Client) complete(command problem.Command) problem.Command {
+func (c *Client) complete(command howto.CommandLine) howto.CommandLine {
 	if c.Complete == nil {
 		return command
 	}

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
 )
 
 // Add adds nodes to the cluster that the seeds belong to. The nodes of the request
@@ -244,7 +245,7 @@ func (c *Client) beginAdd(
 	}
 
 	request.typed = slices.Clone(s.Nodes)
-	command := problem.Command{Args: append([]string{"add"}, machine.NodeNames(s.Nodes)...)}
+	command := howto.CommandLine{Args: append([]string{"add"}, machine.NodeNames(s.Nodes)...)}
 	request.queue = queueSpec{seeds: seeds, place: c.newLeadingPlace(command)}
 	return ctx, request
 }

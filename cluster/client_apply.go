@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -199,7 +200,7 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 		deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View))
 		if deviation != "" {
 			var ps problem.Problems
-			ps.Add(problem.CodeChanged, "", "Run apply again to review the updated plans.",
+			ps.Add(problem.CodeChanged, "", howto.Step("Run apply again to review the updated plans"),
 				"the plan to %s has changed since it was shown: %s", p.What, deviation)
 			t.attempt.IsPlanned = false // nobody was asked
 			return false, ps

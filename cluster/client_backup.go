@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -52,7 +53,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	t := &Task{}
 	a, err := backupfile.Parse(s.Archive)
 	if err != nil {
-		return t, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", "", "cannot read the backup: %v", err)}
+		return t, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", howto.None, "cannot read the backup: %v", err)}
 	}
 
 	if err := c.nameMachines(ctx, s.Nodes); err != nil {
@@ -200,7 +201,7 @@ func (c *Client) checkOldAddress(ctx context.Context, r *planner.Restoring, targ
 	case err == nil && !f.IsParked:
 		r.CheckNotOld(&ps, f)
 	case err != nil && !isUnreachable(err):
-		c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, "Make sure that the old node is powered off.",
+		c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, howto.Step("Make sure that the old node is powered off"),
 			"a machine responds at the node's old address %s, but could not be identified", target.Addresses[0]))
 	}
 	return ps.Err()

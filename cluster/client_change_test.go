@@ -8,7 +8,7 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 )
 
@@ -40,7 +40,7 @@ func TestAClientCompletesTheCommandsOfItsExecutor(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").MissEnd = true
 	report := &keptWarnings{}
-	complete := func(problem.Command) problem.Command { return problem.Command{Script: "COMPLETED"} }
+	complete := func(howto.CommandLine) howto.CommandLine { return howto.CommandLine{Script: "COMPLETED"} }
 	changeToken(t, w, &cluster.Client{Report: report, Complete: complete})
 	if text := strings.Join(report.texts, "\n"); !strings.Contains(text, "later: COMPLETED") {
 		t.Errorf("warnings: %q", text)

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
 )
 
 // ChangeConf changes the corosync.conf of a running cluster, on every node or on none.
@@ -31,7 +32,7 @@ func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
 		if !bytes.Equal(v.Conf.Bytes(), base) {
 			var ps problem.Problems
-			ps.Add(problem.CodeChanged, "", "Make your changes again in the current file.",
+			ps.Add(problem.CodeChanged, "", howto.Step("Make your changes again in the current file"),
 				"the cluster's corosync.conf changed while you were editing it")
 			return nil, ps
 		}

@@ -36,7 +36,7 @@ func (c *Client) checkConsent(plans ...*node.Plan) error {
 func MissingConsent(harms problem.Problems) problem.Problem {
 	words := harms.AcceptWords()
 	remedy := howto.Step("To continue anyway, add " + risk.AcceptFlag(words) + " to the command")
-	return problem.NewWith(problem.Warning, problem.CodeNeedsAccept, "", remedy, "this change has risks that have not been accepted")
+	return problem.New(problem.Warning, problem.CodeNeedsAccept, "", remedy, "this change has risks that have not been accepted")
 }
 
 // declaredOff returns the words for the harms that arise only if nodes are still running. An admin who has

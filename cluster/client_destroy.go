@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
 )
 
 // DestroySpec is what destroy was asked for.
@@ -46,9 +47,9 @@ func (b AddressBook) NoteDestroyed(ctx context.Context, p *node.Plan) problem.Pr
 	var ps problem.Problems
 	path := b.Contacts.Path(name)
 	if why := b.otherCluster(ctx, name, p.Nodes, nil); why != "" {
-		ps.Warn("", "", "", "the file %s was kept because it describes another cluster named %s (%s)", path, name, why)
+		ps.Warn("", "", howto.None, "the file %s was kept because it describes another cluster named %s (%s)", path, name, why)
 	} else if err := os.Rename(path, path+".bak"); err != nil && !os.IsNotExist(err) {
-		ps.Warn("", "", "Remove the file manually.", "cannot remove the saved connection settings for cluster %s: %v", name, err)
+		ps.Warn("", "", howto.Step("Remove the file manually"), "cannot remove the saved connection settings for cluster %s: %v", name, err)
 	}
 	return ps
 }

@@ -131,7 +131,7 @@ func (c *Client) confirmRecoveries(ctx context.Context, t *Task, nodes map[strin
 	member := t.View.PVEMember().Node
 	f, err := nodes[member].Facts(ctx, nil)
 	if err != nil || f.PVE == nil || f.PVE.Homes == nil {
-		c.warn(problem.NewWith(problem.Warning, problem.CodeNotKnown, member, howto.Step("Check the cluster", howto.Tool("doctor")),
+		c.warn(problem.New(problem.Warning, problem.CodeNotKnown, member, howto.Step("Check the cluster", howto.Tool("doctor")),
 			"cannot read /etc/pve to confirm that the guests have moved"))
 		return
 	}

@@ -81,7 +81,7 @@ func TestDeadAndLiveNodesAreRemovedSeparately(t *testing.T) {
 	_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n4", "n5"}, Offline: true}, w.View(t))
 	ps := problem.ProblemsOf(err).Errors()
 	want := []string{"clusterctl delnode --offline n5", "clusterctl delnode n4"}
-	if len(ps) != 1 || ps[0].Code != problem.CodeOnline || ps[0].Node != "n4" || !slices.Equal(ps[0].HowTo().Lines(), want) {
+	if len(ps) != 1 || ps[0].Code != problem.CodeOnline || ps[0].Node != "n4" || !slices.Equal(ps[0].Remedy.Lines(), want) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -88,12 +88,12 @@ func blameRefusedLogin(err error, id string, warnings problem.Problems) {
 		}
 
 		if missing != nil && missing.Node == w.Node && missing.Code == problem.CodeUnreachable {
-			missing.With(w.HowTo()).Code = w.Code
+			missing.With(w.Remedy).Code = w.Code
 		}
 		for i, p := range differences {
 			if p.Node == w.Node && p.Code == problem.CodeNotRestored {
 				differences[i].Message = "the node has refused the login, and was not rolled back"
-				differences[i].SetHowTo(howto.Join(w.HowTo(), howto.If("Once the login works, finish the rollback", howto.Tool("op", "undo", id))))
+				differences[i].SetRemedy(howto.Join(w.Remedy, howto.If("Once the login works, finish the rollback", howto.Tool("op", "undo", id))))
 			}
 		}
 	}
@@ -191,7 +191,8 @@ func pickOperation(ops []*operation.Operation, id string) (*operation.Operation,
 	}
 	var ps problem.Problems
 	if len(ops) > 1 {
-		ps.Add(problem.CodeUsage, "", "Specify one of them by its id.", "multiple operations are open: %s", strings.Join(ids, ", "))
+		ps.Add(problem.CodeUsage, "", howto.Step("Specify one of them by its id"),
+			"multiple operations are open: %s", strings.Join(ids, ", "))
 	}
 	return nil, asError(ps)
 }

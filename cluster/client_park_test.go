@@ -279,7 +279,7 @@ func TestParkDoesNotOfferForceWithoutQuorum(t *testing.T) {
 	_, err := p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: []string{"n1"}})
 	found := problem.ProblemsOf(err)
 	i := slices.IndexFunc(found, func(f problem.Problem) bool { return f.Code == problem.CodeNotQuorate })
-	if i < 0 || strings.Contains(found[i].Remedy, "--force") {
+	if i < 0 || strings.Contains(found[i].Remedy.String(), "--force") {
 		t.Errorf("got %v, want the code %s without an offer of --force", err, problem.CodeNotQuorate)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -32,11 +33,11 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s planner.
 	var ps problem.Problems
 	switch {
 	case s.Within < 0:
-		ps.Add(problem.CodeBadOption, "", "Specify a duration such as 5m.", "invalid value %s for --within", s.Within)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify a duration such as 5m"), "invalid value %s for --within", s.Within)
 	case s.All && s.NoOutage:
-		ps.Add(problem.CodeBadOption, "", "Use only one of these options.", "--all and --no-outage are mutually exclusive")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use only one of these options"), "--all and --no-outage are mutually exclusive")
 	case s.All && s.Migrate:
-		ps.Add(problem.CodeBadOption, "", "Use only one of these options.", "--all and --migrate are mutually exclusive")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use only one of these options"), "--all and --migrate are mutually exclusive")
 	case s.All && s.Within > 0:
 		return c.powerOffInTime(ctx, seeds, s)
 	case s.All:
@@ -44,9 +45,9 @@ func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s planner.
 			return planPowerOffAll(ctx, v, nodes, s)
 		})
 	case s.Within > 0:
-		ps.Add(problem.CodeBadOption, "", "", "--within requires --all")
+		ps.Add(problem.CodeBadOption, "", howto.None, "--within requires --all")
 	case s.Last != "":
-		ps.Add(problem.CodeBadOption, "", "", "--last requires --all")
+		ps.Add(problem.CodeBadOption, "", howto.None, "--last requires --all")
 	default:
 		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
 			return planPowerOff(ctx, v, nodes, s)
@@ -129,7 +130,7 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s pl
 	}
 	switch {
 	case off.armOrJoin(ctx):
-		c.warn(problem.New(problem.Warning, problem.CodeRunning, "", "",
+		c.warn(problem.New(problem.Warning, problem.CodeRunning, "", howto.None,
 			"the cluster is already being powered off; that shutdown continues, and the earlier deadline applies"))
 		err = off.armRemaining(ctx)
 	case refusal != nil:
@@ -281,7 +282,7 @@ func (p *powerOffTimers) handOver(ctx context.Context) error {
 	isArmedButLost := func(name string) bool { return reached[name] == nil && p.isArmed(name) }
 	if slices.ContainsFunc(p.names, isArmedButLost) {
 		p.warnOf(err)
-		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", "",
+		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", howto.None,
 			"could not reconnect to all nodes; each node will begin shutting itself down in %s, as originally scheduled",
 			max(0, time.Until(p.deadline().TakeOver)).Round(time.Second)))
 		return p.armRemaining(ctx)

@@ -306,7 +306,7 @@ func TestThePlanOfAPowerOffNamesItsDeadline(t *testing.T) {
 			}
 			var got []string
 			for _, p := range task.Plan.Notes {
-				if strings.Contains(p.Remedy, "--within") {
+				if strings.Contains(p.Remedy.String(), "--within") {
 					got = append(got, p.Message)
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // attempt plans a change and carries it out. With waitAndConnect, it gets the cluster in t.View and the connected
@@ -139,7 +140,7 @@ func (c *Client) newPlace(read queue.Reader) *queue.Place {
 }
 
 // newLeadingPlace returns a place that makes other runs wait while this one plans: see queue.Place.Leads.
-func (c *Client) newLeadingPlace(command problem.Command) *queue.Place {
+func (c *Client) newLeadingPlace(command howto.CommandLine) *queue.Place {
 	place := c.newPlace(c.Connector.ReadCluster)
 	self := c.executor()
 	place.Leads = true
@@ -185,7 +186,7 @@ func (t *Task) withDeadline(ctx context.Context, err error) error {
 	if t.View != nil {
 		for _, n := range t.View.Nodes {
 			if errors.Is(n.Err, context.DeadlineExceeded) || errors.Is(n.Err, context.Cause(ctx)) {
-				late.Add(view.NodeProblem(n.Name, n.Err).Code, n.Name, "", "the node did not respond in time")
+				late.Add(view.NodeProblem(n.Name, n.Err).Code, n.Name, howto.None, "the node did not respond in time")
 			}
 		}
 	}

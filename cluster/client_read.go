@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // askNodes is the step of most calls that only read.
@@ -115,7 +116,7 @@ func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, a
 	}
 	end(err)
 	if err == nil && isPastDeadline(ctx) {
-		c.warn(problem.New(problem.Warning, problem.CodeTimeout, "", "", "the result may be incomplete: %v", context.Cause(ctx)))
+		c.warn(problem.New(problem.Warning, problem.CodeTimeout, "", howto.None, "the result may be incomplete: %v", context.Cause(ctx)))
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -55,7 +56,7 @@ func (b AddressBook) NoteRenamed(ctx context.Context, p *node.Plan) problem.Prob
 	var ps problem.Problems
 	old := ends[at].HostName
 	if node.SameLabel(old, from) && !node.SameLabel(old, to) {
-		ps.Warn("", "", "When the old name stops resolving on this machine, update HostName in "+b.Contacts.Path(p.Cluster)+".",
+		ps.Warn("", "", howto.Say("When the old name stops resolving on this machine, update HostName in "+b.Contacts.Path(p.Cluster)+"."),
 			"-c %s still connects to %s by its old name %s", p.Cluster, to, old)
 	}
 	return append(ps, notRemembered(b.Contacts.Write(p.Cluster, names, ends))...)

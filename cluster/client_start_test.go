@@ -180,7 +180,7 @@ func TestStartOfASurvivorWarnsThatTheOtherNodeMayRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	notes := slices.DeleteFunc(task.Plan.Notes, func(p problem.Problem) bool { return p.Code != problem.CodeFence })
-	if len(notes) != 1 || !strings.Contains(notes[0].Message, "may still be running") || strings.Contains(notes[0].Remedy, "--all") {
+	if len(notes) != 1 || !strings.Contains(notes[0].Message, "may still be running") || strings.Contains(notes[0].Remedy.String(), "--all") {
 		t.Errorf("got %+v", notes)
 	}
 }

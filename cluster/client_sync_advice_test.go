@@ -27,7 +27,7 @@ func followAdvice(t *testing.T, c *cluster.Client, ps problem.Problems, code pro
 	if i < 0 {
 		t.Fatalf("no problem %s among: %v", code, ps)
 	}
-	for _, command := range ps[i].HowTo().Lines() {
+	for _, command := range ps[i].Remedy.Lines() {
 		var err error
 		switch args := strings.Fields(command)[1:]; {
 		case args[0] == "stop":
@@ -136,7 +136,7 @@ func TestUnusedKeysDoNotPreventEncryption(t *testing.T) {
 
 	encrypt := planner.ConfSpec{What: "encrypt", Edit: crypto("aes256", "sha256"), Restart: true}
 	_, err = planner.Conf(encrypt, (*view.View)(w.View(t)))
-	if ps := problem.ProblemsOf(err); len(ps) != 1 || !slices.Equal(ps[0].HowTo().Lines(), []string{"clusterctl conf sync --from n1"}) {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || !slices.Equal(ps[0].Remedy.Lines(), []string{"clusterctl conf sync --from n1"}) {
 		t.Errorf("without a new key: %v", err)
 	}
 

@@ -19,6 +19,7 @@ import (
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/poll"
 )
@@ -65,7 +66,7 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	lasts := cmp.Or(s.For, time.Minute)
 	deadline, hasDeadline := ctx.Deadline()
 	if hasDeadline && time.Until(deadline) < lasts+op.DrillLead {
-		return nil, problem.Problems{problem.New(problem.Error, problem.CodeBadOption, "", "Increase --timeout.",
+		return nil, problem.Problems{problem.New(problem.Error, problem.CodeBadOption, "", howto.Step("Increase --timeout"),
 			"the timeout is too short for a drill of %s", lasts)}
 	}
 
@@ -225,10 +226,10 @@ func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (remaining p
 		for _, name := range stopped {
 			t.Plan.Accept(problem.AcceptWord(problem.CodeFenced, name), problem.AcceptWord(problem.CodeSecondQuorum, name))
 		}
-		t.Plan.Command = problem.Command{Args: append([]string{"start", "--wait"}, stopped...)}.String()
+		t.Plan.Command = howto.CommandLine{Args: append([]string{"start", "--wait"}, stopped...)}.String()
 		return true, nil
 	}
-	remaining.Add(problem.CodeUnreachable, "", "", "no node has responded since the drill")
+	remaining.Add(problem.CodeUnreachable, "", howto.None, "no node has responded since the drill")
 
 	what := "wait for the cluster to recover"
 	if len(w.Fenced) > 0 {

@@ -118,7 +118,7 @@ func withNewInvitation(refusal problem.Problems) problem.Problems {
 	remedy := howto.Step("To continue anyway, create a new invitation with " + risk.AcceptFlag(refusal.AcceptWords()))
 	for i, p := range refusal {
 		if p.Code == problem.CodeNeedsAccept {
-			refusal[i].SetHowTo(remedy)
+			refusal[i].SetRemedy(remedy)
 		}
 	}
 	return refusal

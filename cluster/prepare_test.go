@@ -219,7 +219,7 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 			}
 			_, err := client.Create(t.Context(), createSpec("n1", "n2", "n3"))
 			ps := problem.ProblemsOf(err)
-			if len(ps) != 1 || ps[0].Node != "n2" || ps[0].Code != c.code || c.remedy != "" && ps[0].Remedy != c.remedy {
+			if len(ps) != 1 || ps[0].Node != "n2" || ps[0].Code != c.code || c.remedy != "" && ps[0].Remedy.String() != c.remedy {
 				t.Errorf("problems: %+v", ps)
 			}
 			if commitPoint := operation.CommitPointOf(err); commitPoint != c.commitPoint {

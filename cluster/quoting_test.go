@@ -57,7 +57,7 @@ func TestCommandsQuoteTheNamesOfNodes(t *testing.T) {
 				lines = append(lines, c.Command)
 			}
 			for _, p := range status.New(v).Problems {
-				lines = append(lines, p.HowTo().Lines()...)
+				lines = append(lines, p.Remedy.Lines()...)
 			}
 			named := false
 			for _, line := range lines {

@@ -100,7 +100,7 @@ func TestASavedClusterFollowsOtherTools(t *testing.T) {
 				t.Errorf("saved: %v, want %v; problems: %v", saved, tt.after, ps)
 			}
 			for _, p := range ps {
-				if slices.Contains(p.HowTo().Lines(), "clusterctl add n3") {
+				if slices.Contains(p.Remedy.Lines(), "clusterctl add n3") {
 					t.Errorf("the advice undoes the removal: %v", p)
 				}
 			}

@@ -66,7 +66,7 @@ func TestStatusAndDoctorWarnAgainstAReloadThatEndsQuorum(t *testing.T) {
 				var remedies []string
 				for _, p := range status.New(w.View(t)).Problems {
 					if p.Code == problem.CodeExpected && p.Node == test.node {
-						remedies = append(remedies, p.Remedy)
+						remedies = append(remedies, p.Remedy.String())
 					}
 				}
 				for _, c := range clustertest.Diagnose(w.ExaminedView(t)) {

@@ -15,10 +15,8 @@ import (
 
 // Opening says how to let UDP packets to some ports through a packet filter.
 type Opening struct {
-	Commands []string // for the node's shell, in order
-	ByHand   string   // a remedy with what the admin must do as well, for example to keep the ports open after a boot; "": nothing
-
-	byHand howto.Remedy
+	Commands []string     // for the node's shell, in order
+	ByHand   howto.Remedy // what the admin must do as well, for example to keep the ports open after a boot
 }
 
 // OpeningFor returns how to let UDP packets to the ports from..to through the filter.
@@ -75,7 +73,7 @@ func (f Filter) openProxmox(ports, peers, stopCommand string) Opening {
 }
 
 func openingWith(byHand howto.Remedy, commands ...string) Opening {
-	return Opening{Commands: commands, ByHand: byHand.String(), byHand: byHand}
+	return Opening{Commands: commands, ByHand: byHand}
 }
 
 // String is the opening as a remedy.
@@ -83,14 +81,10 @@ func (o Opening) String() string { return o.HowTo().String() }
 
 // HowTo is String as a value.
 func (o Opening) HowTo() howto.Remedy {
-	byHand := o.byHand
-	if byHand.String() != o.ByHand { // a user of this package has set it
-		byHand = howto.Parse(o.ByHand)
-	}
 	if len(o.Commands) == 0 {
-		return byHand
+		return o.ByHand
 	}
-	return howto.Join(howto.Step("Open the ports in the firewall on the node", howto.Each(howto.Shell, o.Commands...)...), byHand)
+	return howto.Join(howto.Step("Open the ports in the firewall on the node", howto.Each(howto.Shell, o.Commands...)...), o.ByHand)
 }
 
 // openFirewalld opens ports at once, and a second time with --permanent. Otherwise

@@ -246,13 +246,13 @@ func (s *WrongMachines) AsError(last error) error {
 	}
 	e := &problem.NodeError{
 		Node: s.Node, Code: problem.CodeNotTheNode, Err: fmt.Errorf("none of the known addresses belongs to this node: %s", text),
-		Remedy: fmt.Sprintf("Set the correct HostName for Host %s in your ssh_config. If you use -c, edit the cluster's ssh_config instead.",
-			s.Node),
+		Remedy: howto.Say(fmt.Sprintf("Set the correct HostName for Host %s in your ssh_config. If you use -c, edit the cluster's ssh_config instead.",
+			s.Node)),
 	}
 	if s.own != "" {
 		addAgain := howto.OrIf("Alternatively, if host "+s.own+" is the reinstalled node, add it back to the cluster",
 			howto.Tool("add", s.Node))
-		return e.With(howto.Join(e.HowTo(), addAgain))
+		return e.With(howto.Join(e.Remedy, addAgain))
 	}
 	return e
 }

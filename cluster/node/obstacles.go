@@ -56,12 +56,7 @@ func (o obstacle) explain() (format, advice, command string) {
 
 // CheckWritable returns a problem for each file that the plan has to replace on a node and
 // cannot. onNode makes a remedy of a shell command.
-func (p *Plan) CheckWritable(f *Facts, onNode func(script string) string) problem.Problems {
-	return p.CheckWritableWith(f, func(script string) howto.Command { return howto.ParseCommand(onNode(script)) })
-}
-
-// CheckWritableWith is CheckWritable for commands that are values.
-func (p *Plan) CheckWritableWith(f *Facts, onNode func(script string) howto.Command) problem.Problems {
+func (p *Plan) CheckWritable(f *Facts, onNode func(script string) howto.Command) problem.Problems {
 	if len(f.obstacles) == 0 || len(p.Steps) == 0 || !slices.Contains(p.NodeNames(), f.Node) {
 		return nil
 	}
@@ -70,7 +65,7 @@ func (p *Plan) CheckWritableWith(f *Facts, onNode func(script string) howto.Comm
 	for _, o := range f.obstacles {
 		if slices.ContainsFunc(files, o.blocks) {
 			format, advice, command := o.explain()
-			ps.AddWith(problem.CodeNotWritable, f.Node, howto.Step(advice, onNode(command)), format, path.Clean(o.path))
+			ps.Add(problem.CodeNotWritable, f.Node, howto.Step(advice, onNode(command)), format, path.Clean(o.path))
 		}
 	}
 	return ps

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 	"clusterctl/test/nodetest"
 )
@@ -25,8 +26,6 @@ func factsOf(t *testing.T, sections ...string) *node.Facts {
 func planOfOps(ops ...node.Op) *node.Plan {
 	return &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{Do: node.ActOn([]string{"n1"}, ops...)}}}
 }
-
-func asItIs(script string) string { return script }
 
 func TestOnlyFilesThatAPlanReplacesMustBeWritable(t *testing.T) {
 	conf, key := node.Op{Kind: op.KindSwapFile, Path: node.ConfPath}, node.Op{Kind: op.KindPutFile, Path: node.KeyPath}
@@ -46,7 +45,7 @@ func TestOnlyFilesThatAPlanReplacesMustBeWritable(t *testing.T) {
 		{"read-only /etc/network/", conf, ""},
 		{"immutable /var/lib/clusterctl/op/", op.StopUnit("corosync"), "chattr -i /var/lib/clusterctl/op/"},
 	} {
-		ps := planOfOps(c.op).CheckWritable(factsOf(t, nodetest.Section("obstacles", 0, c.obstacle)), asItIs)
+		ps := planOfOps(c.op).CheckWritable(factsOf(t, nodetest.Section("obstacles", 0, c.obstacle)), howto.Manual)
 		if ps.HasCode(problem.CodeNotWritable, "n1") != (c.want != "") || !strings.Contains(ps.Error(), c.want) {
 			t.Errorf("%s, %s %s: got %q, want %q", c.obstacle, c.op.Kind, c.op.Path, ps, c.want)
 		}
@@ -100,11 +99,11 @@ logfile: /var/log/a b/corosync.log
 			f.Runtime = &node.Runtime{}
 			f.Runtime.Quorum.NodeID = 1
 			n := answering{out: section("unit", "LoadState=loaded") + c.answer + section("end", "")}
-			ps := planOfOps(op.StopUnit("corosync"), op.StartUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs)
+			ps := planOfOps(op.StopUnit("corosync"), op.StartUnit("corosync")).CheckRestart(t.Context(), n, f, howto.Manual)
 			if (len(ps) > 0) != (c.want != "") || !strings.Contains(ps.Error(), c.want) {
 				t.Errorf("got %q, want %q", ps, c.want)
 			}
-			if ps := planOfOps(op.StopUnit("corosync")).CheckRestart(t.Context(), n, f, asItIs); len(ps) > 0 {
+			if ps := planOfOps(op.StopUnit("corosync")).CheckRestart(t.Context(), n, f, howto.Manual); len(ps) > 0 {
 				t.Errorf("a stop is refused: %v", ps)
 			}
 		})

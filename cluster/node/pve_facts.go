@@ -240,7 +240,7 @@ func (f *Facts) HasLonePmxcfs() bool {
 // CheckPmxcfs checks that pmxcfs runs and answers.
 func (p *PVE) CheckPmxcfs(ps *problem.Problems, node string) bool {
 	if !p.Mounted {
-		ps.AddWith(problem.CodePmxcfs, node, howto.Step("Restart pmxcfs on the node", howto.Shell("systemctl restart pve-cluster")),
+		ps.Add(problem.CodePmxcfs, node, howto.Step("Restart pmxcfs on the node", howto.Shell("systemctl restart pve-cluster")),
 			"pmxcfs is not running or not responding")
 	}
 	return p.Mounted
@@ -267,10 +267,10 @@ func (f *Facts) CheckJoined(ps *problem.Problems, node string) bool {
 	case !f.HasLonePmxcfs():
 		return true
 	case !f.PVE.Conf.Exists:
-		ps.AddWith(problem.CodePmxcfs, node, howto.Step("To see how to fix this, run", howto.Tool("doctor")),
+		ps.Add(problem.CodePmxcfs, node, howto.Step("To see how to fix this, run", howto.Tool("doctor")),
 			"corosync is running, but pmxcfs is in local mode because %s is missing", PVEConfPath)
 	default:
-		ps.AddWith(problem.CodePmxcfs, node, howto.Step("To see how to fix this, run", howto.Tool("doctor")),
+		ps.Add(problem.CodePmxcfs, node, howto.Step("To see how to fix this, run", howto.Tool("doctor")),
 			"corosync is running, but pmxcfs is in local mode, so /etc/pve is not shared with the other nodes")
 	}
 	return false

@@ -35,12 +35,7 @@ type restart struct {
 // CheckRestart returns what would keep corosync from starting again on a node, if the plan
 // stops and starts it there. Only then is the node asked. onNode makes a remedy of a shell
 // command.
-func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(code string) string) problem.Problems {
-	return p.CheckRestartWith(ctx, n, f, func(code string) howto.Command { return howto.ParseCommand(onNode(code)) })
-}
-
-// CheckRestartWith is CheckRestart for commands that are values.
-func (p *Plan) CheckRestartWith(ctx context.Context, n Node, f *Facts, onNode func(code string) howto.Command) problem.Problems {
+func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(code string) howto.Command) problem.Problems {
 	r := p.restartOf(f)
 	if r == nil {
 		return nil
@@ -89,7 +84,7 @@ func (p *Plan) restartOf(f *Facts) *restart {
 }
 
 func (r *restart) refuse(remedy howto.Remedy, format string, args ...any) {
-	r.faults.AddWith(problem.CodeCannotStart, r.facts.Node, remedy, "corosync would fail to restart: "+format, args...)
+	r.faults.Add(problem.CodeCannotStart, r.facts.Node, remedy, "corosync would fail to restart: "+format, args...)
 }
 
 // askNode runs script/startable.sh.
@@ -106,14 +101,14 @@ func (r *restart) askNode(ctx context.Context, n script.Shell, file *corosynccon
 	_, isLate := sec["late"]
 	if isLate || sec["required"].hasTimedOut() || sec["conditions"].hasTimedOut() || strings.HasSuffix(test, "exit status 124") {
 		r.faults.Add(problem.CodeNoAnswer, r.facts.Node,
-			"The node may be overloaded. Try again with a longer --tool-timeout value.",
+			howto.Step("The node may be overloaded. Try again with a longer --tool-timeout value"),
 			"cannot verify that corosync would restart: timed out waiting for systemd or corosync -t")
 		return nil
 	}
 	r.checkUnit(sec)
 	r.checkSpace(sec)
 	if len(r.faults) == 0 && (test == "untested" || sec["required"].status != 0 || sec["conditions"].status != 0) {
-		r.faults.Add(problem.CodeNoAnswer, r.facts.Node, "Check that systemctl works on the node and that /run is writable.",
+		r.faults.Add(problem.CodeNoAnswer, r.facts.Node, howto.Step("Check that systemctl works on the node and that /run is writable"),
 			"cannot verify that corosync would restart: one of the checks failed to run")
 	}
 	if test != "untested" && sec["missing"].Unchecked() == "" && (r.facts.Key.Exists || !r.hasNewKey) {

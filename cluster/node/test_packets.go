@@ -229,7 +229,7 @@ func lostPackets(answers map[TestPacket]string) problem.Problems {
 	for _, l := range links {
 		say := func(kind string, severity problem.Severity, remedy howto.Remedy, format string) {
 			for _, g := range GroupTroubles(kinds[fmt.Sprintf("%d %s", l, kind)]) {
-				ps = append(ps, problem.NewWith(severity, problem.CodePort, g.Node, remedy, format, l, g.Where))
+				ps = append(ps, problem.New(severity, problem.CodePort, g.Node, remedy, format, l, g.Where))
 			}
 		}
 		port := func(kind string) int {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -65,7 +66,7 @@ func systemdError(node string, sec map[string]Section) error {
 	uid := strings.TrimSpace(sec["uid"].Unchecked())
 	hasTimedOut := units.failure.seconds > 0
 	if uid != "" && uid != "0" && !hasTimedOut {
-		return &problem.NodeError{Node: node, Code: problem.CodeNotRoot, Remedy: howToBeRoot, Err: errors.New(needsRoot)}
+		return &problem.NodeError{Node: node, Code: problem.CodeNotRoot, Remedy: howto.Say(howToBeRoot), Err: errors.New(needsRoot)}
 	}
 
 	code := problem.CodeFacts

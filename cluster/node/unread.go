@@ -106,12 +106,12 @@ func (f *Facts) Unread(parts ...Part) problem.Problems {
 
 	var ps problem.Problems
 	if f.UID != 0 { // that explains any other failure
-		ps.Add(problem.CodeNotRoot, f.Node, howToBeRoot, needsRoot)
+		ps.Add(problem.CodeNotRoot, f.Node, howto.Say(howToBeRoot), needsRoot)
 		return ps
 	}
 	for _, u := range f.unread {
 		if len(parts) == 0 || slices.Contains(parts, u.part) {
-			ps.AddWith(problem.CodeNoAnswer, f.Node, remedyFor(u.err), "cannot read %s: %v", u.part, u.err)
+			ps.Add(problem.CodeNoAnswer, f.Node, remedyFor(u.err), "cannot read %s: %v", u.part, u.err)
 		}
 	}
 	return ps
@@ -134,7 +134,7 @@ func (f *Facts) NoAnswer() *problem.Problem {
 	} else if f.Conf.File != nil && f.Conf.Err == nil && f.Conf.ParsedConfig().Quorum.Provider == "" && !f.HasBrokenTools() {
 		return nil // without a quorum provider, corosync-quorumtool has nothing to print
 	}
-	p := problem.NewWith(problem.Error, problem.CodeNoAnswer, f.Node, remedyFor(err), "%s", message)
+	p := problem.New(problem.Error, problem.CodeNoAnswer, f.Node, remedyFor(err), "%s", message)
 	return &p
 }
 

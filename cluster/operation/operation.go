@@ -35,14 +35,13 @@ type Operation struct {
 	State   State
 	Step    string   // ID of the last step that a node began
 	Nodes   []string // the nodes that take part
-	Remedy  string
+	Remedy  howto.Remedy
 	Command string
 	Trials  map[string]string // by node: what has become of the new network that it has tried
 
 	entry   node.Entry
 	logs    map[string][]node.Note
 	refused error
-	remedy  howto.Remedy
 	next    howto.Command  // the one command that ends the operation, unless there is a choice
 	missing []string       // nodes that answer, and do not have the operation in their journals
 	damaged []string       // nodes whose entry cannot be read, except for its log
@@ -116,7 +115,7 @@ func operationOf(id string, entries []nodeEntry, running bool) *Operation {
 
 	switch o.State {
 	case StateRunning:
-		o.setRemedy(howto.Step("Wait for the operation to finish"))
+		o.Remedy = howto.Step("Wait for the operation to finish")
 	case StateUndoing:
 		o.setNextCommand("Finish the rollback", howto.Tool("op", "undo", id))
 	case StateBegun:
@@ -124,16 +123,14 @@ func operationOf(id string, entries []nodeEntry, running bool) *Operation {
 	case StateDone:
 		o.setNextCommand("Mark the operation as finished on all nodes", howto.Tool("op", "resume", id))
 	default:
-		o.setRemedy(resumeOrUndo(howto.Tool("op", "resume", id), howto.Tool("op", "undo", id)))
+		o.Remedy = resumeOrUndo(howto.Tool("op", "resume", id), howto.Tool("op", "undo", id))
 	}
 	return o
 }
 
-func (o *Operation) setRemedy(remedy howto.Remedy) { o.remedy, o.Remedy = remedy, remedy.String() }
-
 // setNextCommand sets a remedy that consists of one command.
 func (o *Operation) setNextCommand(sentence string, command howto.Command) {
-	o.setRemedy(howto.Step(sentence, command))
+	o.Remedy = howto.Step(sentence, command)
 	o.next = command
 }
 
@@ -141,15 +138,9 @@ func resumeOrUndo(resume, undo howto.Command) howto.Remedy {
 	return howto.Join(howto.Step("Resume the operation", resume), howto.Or("Alternatively, roll it back", undo))
 }
 
-// Advice returns the remedy with its commands as data, for the Remedy of a Problem.
-func (o *Operation) Advice() string { return o.remedy.InText() }
-
-// HowTo returns the remedy as a value.
-func (o *Operation) HowTo() howto.Remedy { return o.remedy }
-
 // CompleteCommands completes the commands in the remedy.
-func (o *Operation) CompleteCommands(complete problem.CompleteCommand) {
-	o.setRemedy(o.remedy.Completed(complete))
+func (o *Operation) CompleteCommands(complete howto.CompleteCommand) {
+	o.Remedy = o.Remedy.Completed(complete)
 	o.next = o.next.Completed(complete)
 }
 
@@ -158,7 +149,7 @@ func (o *Operation) CompleteCommands(complete problem.CompleteCommand) {
 func (o *Operation) markRefused(p problem.Problem, entries []nodeEntry) {
 	o.State = StateRefused
 	o.refused = problem.Problems{p}
-	o.setRemedy(p.HowTo())
+	o.Remedy = p.Remedy
 
 	plan := &node.Plan{}
 	if o.entry.Plan != nil {
@@ -364,7 +355,7 @@ func (o *Operation) MarshalJSON() ([]byte, error) {
 
 		Trials map[string]string `json:"networks,omitempty"`
 	}{o.ID, o.entry.Plan.Cluster, o.Command, o.entry.User, o.entry.Host, o.entry.Started,
-		o.State, o.Step, o.Nodes, cmp.Or(o.next.String(), o.Remedy), o.remedy, o.Trials})
+		o.State, o.Step, o.Nodes, cmp.Or(o.next.String(), o.Remedy.String()), o.Remedy, o.Trials})
 }
 
 // By returns the user who ran the operation, the machine it was run from, and when
@@ -373,10 +364,7 @@ func (o *Operation) By() (user, host string, started time.Time) {
 	return o.entry.User, o.entry.Host, o.entry.Started
 }
 
-// HowToEndOperation returns a remedy for an operation that was interrupted on a node.
-func HowToEndOperation(node, id string) string { return RemedyToEnd(node, id).InText() }
-
-// RemedyToEnd is HowToEndOperation as a value.
+// RemedyToEnd returns a remedy for an operation that was interrupted on a node.
 func RemedyToEnd(node, id string) howto.Remedy {
 	return resumeOrUndo(howto.Tool("-H", node, "op", "resume", id), howto.Tool("-H", node, "op", "undo", id))
 }

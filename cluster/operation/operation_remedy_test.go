@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 func TestTheOnlyWayToEndAnOperationIsABareCommandInJSON(t *testing.T) {
@@ -19,7 +19,7 @@ func TestTheOnlyWayToEndAnOperationIsABareCommandInJSON(t *testing.T) {
 		{[]node.Note{{Phase: node.Done}}, "clusterctl -H n1 op resume 7"},
 	} {
 		o := operationOf("7", []nodeEntry{{"n1", node.Entry{ID: "7", Plan: plan, Log: tt.log}}}, false)
-		o.CompleteCommands(func(c problem.Command) problem.Command {
+		o.CompleteCommands(func(c howto.CommandLine) howto.CommandLine {
 			c.Args = append([]string{"-H", "n1"}, c.Args...)
 			return c
 		})
@@ -29,7 +29,7 @@ func TestTheOnlyWayToEndAnOperationIsABareCommandInJSON(t *testing.T) {
 		if err := json.Unmarshal(data, &shown); err != nil || shown.Remedy != tt.want {
 			t.Errorf("%s: the JSON has the remedy %q (%v)", o.State, shown.Remedy, err)
 		}
-		if commands := o.HowTo().Lines(); len(commands) != 1 || commands[0] != tt.want {
+		if commands := o.Remedy.Lines(); len(commands) != 1 || commands[0] != tt.want {
 			t.Errorf("%s: the remedy is %q", o.State, o.Remedy)
 		}
 	}

@@ -276,7 +276,7 @@ func (a *awaiting) judgeAnswer(m node.Member, rt *node.Runtime) (missing conditi
 		return awaitedConnection(a.Postcondition, m, rt), false
 	}
 
-	a.WarnVerbatim(fmt.Sprintf("warning: %s: %s", m.Name, fault))
+	a.Warn(fmt.Sprintf("warning: %s: %s", m.Name, fault))
 	return condition{}, true
 }
 
@@ -320,17 +320,13 @@ func (r *run) awaitMost(ctx context.Context, post node.Postcondition) error {
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeNotQuorate, "", RemedyForQuorum(name, best.Total),
+	ps.Add(problem.CodeNotQuorate, "", RemedyForQuorum(name, best.Total),
 		"the cluster is not quorate: %d of %d votes present, %d required; missing nodes: %s",
 		best.Total, best.Expected, best.Quorum, problem.AndList(missing))
 	return ps
 }
 
-// HowToReachQuorum returns a remedy for a cluster in which too few votes are
-// present.
-func HowToReachQuorum(host string, votes int) string { return RemedyForQuorum(host, votes).InText() }
-
-// RemedyForQuorum is HowToReachQuorum as a value.
+// RemedyForQuorum returns a remedy for a cluster in which too few votes are present.
 func RemedyForQuorum(host string, votes int) howto.Remedy {
 	return howto.Join(howto.Step("Start the other nodes as well"),
 		howto.Or("Alternatively, but only if you are certain that they are down, continue without them",

@@ -58,11 +58,6 @@ type Reporter interface {
 	Warn(text string)
 }
 
-// Warn reports a warning, and completes the commands in its text. complete may be nil.
-func Warn(report Reporter, complete problem.CompleteCommand, text string) {
-	session.Warn(report, complete, text)
-}
-
 // A StepReporter is a Reporter that receives the steps of a plan as such, so that it can show their phases.
 type StepReporter interface {
 	Reporter

@@ -414,7 +414,7 @@ func (rb *rollback) verifyAndClose(ctx context.Context) error {
 	}
 
 	for _, name := range lists.Without(rb.plan.NodeNames(), rb.presentNodes()) {
-		differences.AddWith(problem.CodeNotRestored, name, rb.howToRollBackLater(name),
+		differences.Add(problem.CodeNotRestored, name, rb.howToRollBackLater(name),
 			"the node is unreachable and was not rolled back")
 	}
 	return differences.Err()

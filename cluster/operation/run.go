@@ -24,7 +24,7 @@ type Executor struct {
 	// Report receives progress and warnings. If it is nil, nothing is reported.
 	Report Reporter
 	// Complete completes the commands in warnings. It may be nil.
-	Complete problem.CompleteCommand
+	Complete howto.CompleteCommand
 	// User and Host are the person and the machine that run clusterctl. The lock
 	// and the journal name them.
 	User, Host string

@@ -161,6 +161,6 @@ func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node
 		return err
 	}
 
-	r.WarnVerbatim("warning: " + n.Name() + ": " + warning.Text)
+	r.Warn("warning: " + n.Name() + ": " + warning.Text)
 	return nil
 }

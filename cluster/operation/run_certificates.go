@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // getCertificates obtains the quorum device's certificates, if the plan installs any. The nodes generate
@@ -104,7 +105,7 @@ func (r *run) checkArbiterReached(ctx context.Context, nodes []string) error {
 		}
 		remedy := fmt.Sprintf("Open TCP port %d on %s, or use --address ADDR to specify an address that the nodes can reach.",
 			port, plan.Arbiter.Name)
-		return problem.Problems{problem.New(problem.Error, problem.CodeDevice, name, remedy,
+		return problem.Problems{problem.New(problem.Error, problem.CodeDevice, name, howto.Say(remedy),
 			"cannot connect to %s port %d, although corosync-qnetd is now running", host, port)}
 	})
 }

@@ -95,7 +95,7 @@ func (r *run) unfinishedError(cause, undo error, commitPoint string) *Unfinished
 // ended. That clusterctl has already reported the outcome.
 func (r *run) endedByOther() error {
 	remedy := howto.Step("Check the current state of the cluster", howto.Tool("status"))
-	return problem.Problems{problem.NewWith(problem.Error, problem.CodeChanged, "", remedy,
+	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", remedy,
 		"another clusterctl process finished or rolled back operation %s while this one was stalled", r.Entry.ID)}
 }
 
@@ -105,10 +105,10 @@ func withPackageRemedy(act node.Act, err error) error {
 	isStepFailure := ok && failed.Code == problem.CodeStep
 	if isStepFailure && op.Means(op.RunsPackageManager, act.Ops...) {
 		failed.Code = problem.CodePackages
-		failed.Remedy = packageRemedy(failed.Err.Error())
+		failed.Remedy = howto.Say(packageRemedy(failed.Err.Error()))
 		if act.Soft && op.Means(op.PreparesMachine, act.Ops...) {
 			failed.Code = problem.CodeLeftToDo
-			failed.Remedy = "The node will join without these packages. If the cluster needs them, install them manually."
+			failed.Remedy = howto.Step("The node will join without these packages. If the cluster needs them, install them manually")
 		}
 	}
 	return err

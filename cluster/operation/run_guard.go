@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/votes/quorumcheck"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -106,7 +107,7 @@ func checkKeepersAnswer(a node.Act, seen session.Snapshot) error {
 	if areAllStopped || slices.ContainsFunc(members, hasAnswered) {
 		return nil
 	}
-	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", "Bring the other members back online.",
+	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", howto.Step("Bring the other members back online"),
 		"stopping corosync now could cause a loss of quorum: no other member is responding")}
 }
 
@@ -120,7 +121,7 @@ func checkStillTogether(a node.Act, seen session.Snapshot) error {
 		if status := seen.QuorumStatus(name); status.Quorate || len(status.Members) >= len(a.Nodes) {
 			return nil
 		}
-		return &problem.NodeError{Node: name, Code: problem.CodeQuorum, Remedy: bringMembersBack,
+		return &problem.NodeError{Node: name, Code: problem.CodeQuorum, Remedy: howto.Say(bringMembersBack),
 			Err: errors.New("cannot reload corosync now: the node has lost contact with the other members")}
 	})
 }
@@ -151,6 +152,7 @@ func checkLinkRemoval(stay []int, members []node.Member, seen session.Snapshot) 
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeLinkDown, "", "Repair the other links first.", "no other link currently connects all members: %s", missing)
+	ps.Add(problem.CodeLinkDown, "", howto.Step("Repair the other links first"),
+		"no other link currently connects all members: %s", missing)
 	return ps
 }

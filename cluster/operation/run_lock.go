@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/poll"
 )
 
@@ -77,7 +78,7 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 		}
 		silence := f.NoAnswer()
 		if silence != nil && r.Entry.Plan.Seen[name].Active {
-			return (&problem.NodeError{Node: name, Code: silence.Code, Err: f.Runtime.Err}).With(silence.HowTo())
+			return (&problem.NodeError{Node: name, Code: silence.Code, Err: f.Runtime.Err}).With(silence.Remedy)
 		}
 
 		mu.Lock()
@@ -100,7 +101,7 @@ func (r *run) checkUnchanged(ctx context.Context) error {
 		all = append(all, facts[name])
 		was := r.Entry.Plan.Seen[name]
 		if what := was.WhatChanged(states[name]); what != "" {
-			ps.Add(problem.CodeChanged, name, "Run the command again.", "%s changed after the plan was made", what)
+			ps.Add(problem.CodeChanged, name, howto.Step("Run the command again"), "%s changed after the plan was made", what)
 		}
 	}
 

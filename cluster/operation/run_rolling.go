@@ -128,7 +128,7 @@ func (r *run) followReboot(ctx context.Context, name string, step node.Step, err
 	}
 
 	ended(err)
-	return &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Remedy: "Check the node's console, and make sure that it boots.",
+	return &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Remedy: howto.Step("Check the node's console, and make sure that it boots"),
 		Err: fmt.Errorf("timed out after %s waiting for the node to reboot: %s",
 			op.ShortDuration(limit), problem.ProblemsOf(err)[0].Message)}
 }
@@ -145,7 +145,7 @@ func (r *run) warnOfKeptFiles(ctx context.Context, name string) {
 		if slices.Contains([]string{".rpmsave", ".rpmorig", ".dpkg-bak"}, path.Ext(file)) {
 			format = "warning: %s: a package replaced or removed a locally modified configuration file; your version was saved as %s"
 		}
-		r.WarnVerbatim(fmt.Sprintf(format, name, file))
+		r.Warn(fmt.Sprintf(format, name, file))
 	}
 }
 
@@ -227,7 +227,7 @@ func (r *run) checkOthersUp(others []node.Member, seen session.Snapshot) error {
 			missing = "this node is unreachable"
 		}
 		if missing != "" {
-			return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed, Remedy: "Bring all other members back online first.",
+			return &problem.NodeError{Node: m.Name, Code: problem.CodeNotFormed, Remedy: howto.Step("Bring all other members back online first"),
 				Err: fmt.Errorf("cannot take a node down unless all other members are up: %s", missing)}
 		}
 	}

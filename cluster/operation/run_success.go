@@ -37,7 +37,7 @@ func (r *run) recordSuccess(ctx context.Context) error {
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeUnfinished, "",
+	ps.Add(problem.CodeUnfinished, "",
 		howto.Join(howto.Step("Bring the other nodes back online before you resume the operation. Until then, do not roll it back"),
 			howto.OrIf("If a node has failed permanently, remove it instead", howto.Tool("delnode", "--offline", "NODE"))),
 		"the change is in effect, but only %d of %d nodes have recorded that", recorded, len(r.Names()))

@@ -57,8 +57,8 @@ func TestATrialThatGetsNoAnswersNamesTheNewVLAN(t *testing.T) {
 				return nil, &problem.NodeError{Node: "n1", Code: problem.CodeUnreachable, Err: &dial}
 			}}, nil)
 			p := problem.ProblemsOf(r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{try}, tt.err))[0]
-			if strings.Count(p.Message, tt.cause) != 1 || strings.Contains(p.Remedy, "VLAN 5 (bond0.5)") != tt.namesVLAN ||
-				strings.Contains(p.Remedy, "new address") {
+			if strings.Count(p.Message, tt.cause) != 1 || strings.Contains(p.Remedy.String(), "VLAN 5 (bond0.5)") != tt.namesVLAN ||
+				strings.Contains(p.Remedy.String(), "new address") {
 				t.Errorf("%s: %s", name, p)
 			}
 		})

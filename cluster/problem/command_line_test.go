@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // A command that is written into a sentence would not get -H and the other flags of the
-// present call. ToolCommand makes a command that gets them.
+// present call. howto.Tool makes a command that gets them.
 func TestCommandsInMessagesAreData(t *testing.T) {
 	var files []string
 	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
@@ -28,7 +28,7 @@ func TestCommandsInMessagesAreData(t *testing.T) {
 	}
 	command := regexp.MustCompile(`\bclusterctl (-H|%s|add|check|conf|create|delnode|disable|doctor|enable|expected|join|key|link|nodes|op|pve|restart|separate|start|status|stop)\b`)
 	for _, file := range files {
-		if strings.HasSuffix(file, "_test.go") || strings.Contains(file, "clustertest") {
+		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
 		set := token.NewFileSet()
@@ -38,7 +38,7 @@ func TestCommandsInMessagesAreData(t *testing.T) {
 		}
 		ast.Inspect(parsed, func(n ast.Node) bool {
 			if text, ok := n.(*ast.BasicLit); ok && text.Kind == token.STRING && command.MatchString(text.Value) {
-				t.Errorf("%s: use problem.ToolCommand for the command in %s", set.Position(text.Pos()), text.Value)
+				t.Errorf("%s: use howto.Tool for the command in %s", set.Position(text.Pos()), text.Value)
 			}
 			return true
 		})
@@ -46,7 +46,7 @@ func TestCommandsInMessagesAreData(t *testing.T) {
 }
 
 func TestAWordFromANodeCannotAddALineToARemedy(t *testing.T) {
-	got := problem.PlainText(problem.ToolCommand("start", "n1\n  reboot"))
+	got := howto.Tool("start", "n1\n  reboot").String()
 	if want := "clusterctl start 'n1?  reboot'"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -45,7 +45,7 @@ func (p Problem) AsHarm(subjects ...string) Problem {
 
 // AddHarm appends a warning that needs consent for each subject. The remedy says how to avoid the harm.
 func (ps *Problems) AddHarm(code Code, subjects []string, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, NewWith(Warning, code, node, remedy, format, args...).AsHarm(subjects...))
+	*ps = append(*ps, New(Warning, code, node, remedy, format, args...).AsHarm(subjects...))
 }
 
 // AcceptWords returns the words for --accept that cover all harms among the problems.

@@ -12,10 +12,8 @@ type NodeError struct {
 	Node   string
 	Code   Code // "": CodeFailed
 	Step   string
-	Remedy string
+	Remedy howto.Remedy
 	Err    error
-
-	steps howto.Remedy // Remedy as data
 }
 
 // Error starts with the node's name.
@@ -35,21 +33,14 @@ func (e *NodeError) text() string {
 
 // With sets the remedy, and returns e.
 func (e *NodeError) With(remedy howto.Remedy) *NodeError {
-	e.steps = remedy.For(e.Node)
-	e.Remedy = e.steps.String()
+	e.Remedy = remedy.For(e.Node)
 	return e
 }
 
-// HowTo returns the remedy as a value.
-func (e *NodeError) HowTo() howto.Remedy { return stepsOf(e.steps, e.Remedy) }
-
-// Advise sets a remedy that may contain the commands of ToolCommand.
-func (e *NodeError) Advise(remedy string) *NodeError { return e.With(howto.Parse(remedy)) }
-
 func (e *NodeError) problem() Problem {
-	remedy := e.HowTo()
+	remedy := e.Remedy
 	if remedy == howto.None && e.Code == CodeUnreachable {
 		remedy = howto.Step("Check that the node is reachable over SSH")
 	}
-	return NewWith(Error, cmp.Or(e.Code, CodeFailed), e.Node, remedy, "%s", e.text())
+	return New(Error, cmp.Or(e.Code, CodeFailed), e.Node, remedy, "%s", e.text())
 }

@@ -18,84 +18,50 @@ const (
 	Warning Severity = "warning"
 )
 
-// Problem is one thing that is wrong with a request, a node or a cluster. Message
-// names the thing and says what is wrong with it. Remedy says what to do: each of its lines
-// is a sentence, or, if it is indented, a command that belongs to the sentence before it.
+// Problem is one thing that is wrong with a request, a node or a cluster.
 type Problem struct {
-	Severity Severity `json:"severity"`
-	Code     Code     `json:"code"`
-	Node     string   `json:"node"`
-	Message  string   `json:"message"`
-	Remedy   string   `json:"remedy"`
+	Severity Severity
+	Code     Code
+	Node     string
+	Message  string       // names the thing, and says what is wrong with it
+	Remedy   howto.Remedy // says what to do
 
-	// Steps is Remedy as data. Read it with HowTo and set it with SetHowTo, which keep the two in step.
-	Steps howto.Remedy `json:"steps,omitzero"`
 	// Harm is set if a plan with this problem needs the admin's consent.
-	Harm Harm `json:"accept,omitempty"`
+	Harm Harm
 	// IsUndone is set if the problem names a part of the job that the command leaves undone.
-	IsUndone bool `json:"undone,omitempty"`
+	IsUndone bool
 }
 
 // New makes a problem with the message that format and args give.
-func New(severity Severity, code Code, node, remedy, format string, args ...any) Problem {
-	return NewWith(severity, code, node, howto.Parse(remedy), format, args...)
-}
-
-// NewWith is New for a remedy that is a value.
-func NewWith(severity Severity, code Code, node string, remedy howto.Remedy, format string, args ...any) Problem {
+func New(severity Severity, code Code, node string, remedy howto.Remedy, format string, args ...any) Problem {
 	return Problem{Severity: severity, Code: code, Node: node, Message: fmt.Sprintf(format, args...)}.With(remedy)
 }
 
 // With returns the problem with another remedy.
 func (p Problem) With(remedy howto.Remedy) Problem {
-	p.SetHowTo(remedy)
+	p.SetRemedy(remedy)
 	return p
 }
 
-// SetHowTo sets Remedy and Steps.
-func (p *Problem) SetHowTo(remedy howto.Remedy) {
-	p.Steps = remedy.For(p.Node)
-	p.Remedy = p.Steps.String()
-}
-
-// HowTo returns the remedy as a value.
-func (p Problem) HowTo() howto.Remedy { return stepsOf(p.Steps, p.Remedy) }
-
-// stepsOf returns steps, unless a user of this package or an old journal has set only the text.
-func stepsOf(steps howto.Remedy, text string) howto.Remedy {
-	if steps.String() == text {
-		return steps
-	}
-	return howto.Parse(text)
-}
-
-// SetRemedy sets a remedy that may contain the commands of ToolCommand.
-func (p *Problem) SetRemedy(text string) { p.SetHowTo(howto.Parse(text)) }
-
-// Advice returns the remedy for use in another one that is a string.
-func (p Problem) Advice() string { return p.HowTo().InText() }
+// SetRemedy sets the remedy. Its commands that name no node are for the node of the problem.
+func (p *Problem) SetRemedy(remedy howto.Remedy) { p.Remedy = remedy.For(p.Node) }
 
 // WithCommands returns the problems with all commands in their remedies completed.
-func (ps Problems) WithCommands(complete CompleteCommand) Problems {
+func (ps Problems) WithCommands(complete howto.CompleteCommand) Problems {
 	all := slices.Clone(ps)
 	for i, p := range ps {
-		all[i].SetHowTo(p.HowTo().For(p.Node).Completed(complete))
+		all[i].SetRemedy(p.Remedy.For(p.Node).Completed(complete))
 	}
 	return all
 }
 
 // String returns the problem on one line.
-func (p Problem) String() string { return p.withRemedyLine(p.HowTo().OneLine()) }
-
-// InText returns String for use in a remedy that is a string.
-func (p Problem) InText() string { return p.withRemedyLine(p.HowTo().OneLineInText()) }
-
-func (p Problem) withRemedyLine(remedy string) string {
+func (p Problem) String() string {
 	s := p.Message
 	if p.Node != "" {
 		s = p.Node + ": " + s
 	}
-	if remedy != "" {
+	if remedy := p.Remedy.OneLine(); remedy != "" {
 		s += "; " + remedy
 	}
 	return s
@@ -136,23 +102,13 @@ func (ps Problems) Has(c Class) bool {
 }
 
 // Add appends an error with the message that format and args give.
-func (ps *Problems) Add(code Code, node, remedy, format string, args ...any) {
+func (ps *Problems) Add(code Code, node string, remedy howto.Remedy, format string, args ...any) {
 	*ps = append(*ps, New(Error, code, node, remedy, format, args...))
 }
 
 // Warn appends a warning with the message that format and args give.
-func (ps *Problems) Warn(code Code, node, remedy, format string, args ...any) {
+func (ps *Problems) Warn(code Code, node string, remedy howto.Remedy, format string, args ...any) {
 	*ps = append(*ps, New(Warning, code, node, remedy, format, args...))
-}
-
-// AddWith is Add for a remedy that is a value.
-func (ps *Problems) AddWith(code Code, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, NewWith(Error, code, node, remedy, format, args...))
-}
-
-// WarnWith is Warn for a remedy that is a value.
-func (ps *Problems) WarnWith(code Code, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, NewWith(Warning, code, node, remedy, format, args...))
 }
 
 // Report appends a problem, as a warning if it does not stand in the way.

@@ -8,10 +8,11 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 func TestEveryErrorOfSeveralBecomesAProblem(t *testing.T) {
-	refusal := problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", "", "it would cost quorum")}
+	refusal := problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", howto.None, "it would cost quorum")}
 	lost := &problem.NodeError{Node: "n3", Code: problem.CodeUnreachable, Err: errors.New("it does not answer")}
 	ps := problem.ProblemsOf(multierror.Append(nil, refusal, lost))
 	if len(ps) != 2 || !ps.HasCode(problem.CodeQuorum, "") || !ps.HasCode(problem.CodeUnreachable, "n3") {
@@ -23,7 +24,7 @@ func TestEveryErrorOfSeveralBecomesAProblem(t *testing.T) {
 type listingError struct{ error }
 
 func (listingError) Problems() problem.Problems {
-	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", "", "it would cost quorum")}
+	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", howto.None, "it would cost quorum")}
 }
 
 func TestAnErrorWithItsOwnListHidesNoOtherError(t *testing.T) {

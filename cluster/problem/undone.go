@@ -14,7 +14,7 @@ func (p Problem) AsUndone() Problem {
 
 // AddUndone appends a warning that names a part of the job which is left undone. The remedy says how to finish it.
 func (ps *Problems) AddUndone(code Code, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, NewWith(Warning, code, node, remedy, format, args...).AsUndone())
+	*ps = append(*ps, New(Warning, code, node, remedy, format, args...).AsUndone())
 }
 
 // Undone returns the problems that name a part of the job which is left undone.

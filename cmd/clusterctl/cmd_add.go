@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/internal/howto"
 )
 
 // addOptions are the options of add and join.
@@ -144,10 +145,10 @@ func addGuestFlags(c *cobra.Command, keepsGuests *bool, guestIDs *[]string) {
 
 func checkGuestIDs(keepsGuests bool, values []string) (ps problem.Problems) {
 	if _, err := guestid.Parse(values); err != nil {
-		ps.Add(problem.CodeBadOption, "", "", "%v", err)
+		ps.Add(problem.CodeBadOption, "", howto.None, "%v", err)
 	}
 	if len(values) > 0 && !keepsGuests {
-		ps.Add(problem.CodeBadOption, "", "Add --keep-guests.", "--guest-id requires --keep-guests")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Add --keep-guests"), "--guest-id requires --keep-guests")
 	}
 	return ps
 }

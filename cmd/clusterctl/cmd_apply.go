@@ -137,7 +137,7 @@ func (o *applyOptions) applyOver(ctx context.Context, conn *connect.Connector, s
 			}
 		}
 		for _, w := range o.ui.withoutRepeats(unseen) {
-			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.HowTo())
+			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
 		}
 	}
 	client := o.runner.client(conn, p, nil)
@@ -199,7 +199,7 @@ func (o *applyOptions) askToApply(ctx context.Context, conn *connect.Connector, 
 		var ps problem.Problems
 		remedy := howto.Join(howto.Step("Use --yes to confirm"),
 			howto.Or("Alternatively, run apply on a terminal, and do not pipe the file to it"))
-		ps.AddWith(problem.CodeNeedsYes, "", remedy,
+		ps.Add(problem.CodeNeedsYes, "", remedy,
 			"apply requires confirmation before %s, but no terminal is available", problem.AndList(asking))
 		return ps
 	}

@@ -279,7 +279,7 @@ func (o *restoreOptions) run(c *cobra.Command, list []string) error {
 	_, err = fmt.Fprintf(o.ui.messages(), "restored %s on %s; the cluster is quorate\n",
 		theCluster(saved.Cluster), problem.NamesOrCount(t.Plan.NodeNames()))
 	for _, p := range left {
-		fmt.Fprint(o.ui.Out, o.ui.Paragraph("  - ", withNode(p.Node, p.Message)), o.ui.Remedy("    ", p.HowTo()))
+		fmt.Fprint(o.ui.Out, o.ui.Paragraph("  - ", withNode(p.Node, p.Message)), o.ui.Remedy("    ", p.Remedy))
 	}
 	return err
 }
@@ -318,7 +318,7 @@ func (o *restoreOptions) readBackup(ctx context.Context, file string) ([]byte, *
 	if errors.Is(err, backupfile.ErrNoKey) {
 		remedy = "Use --key to specify the private key file. An SSH agent cannot decrypt backups."
 	}
-	return nil, nil, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", remedy, "%s: %v", file, err)}
+	return nil, nil, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", howto.Say(remedy), "%s: %v", file, err)}
 }
 
 // printBackup prints what is in a backup.

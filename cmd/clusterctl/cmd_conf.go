@@ -144,12 +144,12 @@ func warnOfErrors(ui *console, f *confFile, r corosyncconf.Release) {
 	if f.savedAs != "" {
 		ui.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: fmt.Sprintf("%s is encoded as %s, which corosync cannot read", f.displayName(), f.savedAs),
-			Remedy:  "Save the file as UTF-8 without a byte order mark."}})
+			Remedy:  howto.Step("Save the file as UTF-8 without a byte order mark")}})
 	}
 	if carriageReturn.Match(f.data) {
 		ui.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: f.displayName() + " contains a bare carriage return (CR), which corosync does not treat as a line break",
-			Remedy:  "Convert the file to Unix line endings (LF)."}})
+			Remedy:  howto.Step("Convert the file to Unix line endings (LF)")}})
 	}
 
 	findings := f.Check(corosyncconf.Target{Release: r})
@@ -183,7 +183,7 @@ func warnOfFinding(ui *console, f *confFile, r corosyncconf.Release, format stri
 func warnOfCorosync1(ui *console, f *confFile, r corosyncconf.Release) {
 	if f.IsForCorosync1() {
 		ui.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "",
-			"Verify the result against the corosync.conf(5) man page for corosync 1.",
+			howto.Step("Verify the result against the corosync.conf(5) man page for corosync 1"),
 			"%s appears to be written for corosync 1, which is not supported; assuming corosync %s", f.displayName(), r)})
 	}
 }
@@ -239,7 +239,7 @@ func warnOfGuess(ui *console, flag string, f *confFile, r corosyncconf.Release) 
 	if r != corosyncconf.V24 {
 		format = "%s appears to be written for corosync 2.4, but the changes require a newer version; assuming corosync %s"
 	}
-	ui.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", "Use --for to specify the corosync version.",
+	ui.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", howto.Step("Use --for to specify the corosync version"),
 		format, f.displayName(), r)})
 }
 

@@ -189,7 +189,7 @@ func (o *confEditOptions) checkChanges(r corosyncconf.Release) error {
 			}
 		}
 		if err != nil {
-			ps.AddWith(problem.CodeBadPath, "", remedy, "%v", err)
+			ps.Add(problem.CodeBadPath, "", remedy, "%v", err)
 		}
 	}
 	return ps.Err()
@@ -239,7 +239,7 @@ func (o *confEditOptions) editConf(c *cobra.Command) error {
 		o.ui.printProblems(problem.Problems{{Severity: problem.Warning,
 			Message: fmt.Sprintf("%s: config_version decreases from %d to %d; corosync exits if other nodes have a higher version",
 				f.displayName(), was, is),
-			Remedy: "Use a higher value, or omit totem.config_version to increment it automatically."}})
+			Remedy: howto.Step("Use a higher value, or omit totem.config_version to increment it automatically")}})
 	}
 	return o.saveConf(f, after, edit.release)
 }
@@ -277,7 +277,7 @@ func warnOfUnfinishedConversion(ui *console, f *confFile, after *corosyncconf.Fi
 	isError := func(f corosyncconf.Finding) bool { return f.Severity == corosyncconf.Bad }
 	added := corosyncconf.Worse(f.File, after, corosyncconf.Target{Release: corosyncconf.V24})
 	if i := slices.IndexFunc(added, isError); i >= 0 && slices.ContainsFunc(after.Check(corosyncconf.Target{Release: r}), isError) {
-		ui.printProblems(problem.Problems{problem.NewWith(problem.Warning, problem.CodeConfErrors, "",
+		ui.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfErrors, "",
 			howto.Join(howto.Step("Revert the change, or finish converting the file"),
 				howto.Step("To list the remaining errors, run", proposal("conf", "check", "--for", r.String(), "--file", f.path))),
 			"%s is not yet valid for corosync %s, and is no longer valid for 2.4: %s", f.displayName(), r, added[i].Message)})
@@ -432,7 +432,7 @@ func (o *confEditOptions) tryFor(r corosyncconf.Release, f *confFile) fileEdit {
 	target := corosyncconf.Target{Release: r, PVE: local.InPVE(f.path)}
 	problems, warnings := newFindings(f.displayName(), false, f.File, after, target, o.force)
 	if problems != nil {
-		problems.Add(problem.CodeConfErrors, "", "Correct the change, or use --force to write the file anyway.",
+		problems.Add(problem.CodeConfErrors, "", howto.Step("Correct the change, or use --force to write the file anyway"),
 			"%s was not modified, because the change would introduce errors", f.displayName())
 	}
 	return fileEdit{release: r, after: after, warnings: warnings, err: problems.Err()}
@@ -446,7 +446,7 @@ func newFindings(name string, lines bool, old, new *corosyncconf.File, t corosyn
 		if lines && f.Line > 0 {
 			at = fmt.Sprintf("%s:%d:%d", name, f.Line, f.Col)
 		}
-		p := problem.Problem{Severity: problem.Error, Code: problem.CodeConfErrors, Message: at + ": " + f.Message, Remedy: f.Remedy}
+		p := problem.Problem{Severity: problem.Error, Code: problem.CodeConfErrors, Message: at + ": " + f.Message, Remedy: howto.Say(f.Remedy)}
 		if force || f.Severity == corosyncconf.Warning {
 			p.Severity = problem.Warning
 			warnings = append(warnings, p)

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 type confShowOptions struct {
@@ -64,7 +65,7 @@ func (o *confShowOptions) run(c *cobra.Command, _ []string) error {
 	if !hasSetting.Match(f.data) {
 		o.ui.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
 			Message: f.displayName() + " is empty; showing corosync's default values",
-			Remedy:  "Add a configuration to the file, or copy corosync.conf from another node."}})
+			Remedy:  howto.Step("Add a configuration to the file, or copy corosync.conf from another node")}})
 	}
 	if o.ui.json() {
 		return o.ui.printJSON(newConfJSON(f.path, f.ConfigIn(r), r))

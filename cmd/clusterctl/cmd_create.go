@@ -188,7 +188,7 @@ func (o *createOptions) readSpec(args []string) error {
 func (o *createOptions) readPvecmOptions() problem.Problems {
 	var ps problem.Problems
 	bad := func(code problem.Code, remedy, format string, args ...any) {
-		ps = append(ps, problem.Problem{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: remedy})
+		ps = append(ps, problem.Problem{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: howto.Say(remedy)})
 	}
 
 	s := &o.spec

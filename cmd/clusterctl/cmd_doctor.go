@@ -120,7 +120,7 @@ func newDoctorDocument(d *cluster.Diagnosis) doctorDocument {
 	doc := doctorDocument{Health: headlineOf(d).health, Causes: d.Causes, Basis: d.Basis, Incidents: d.Incidents}
 	doc.Impact, doc.Repair = append([]cluster.Impact{}, d.Impact...), d.Repair
 	for _, note := range d.Notes {
-		doc.Notes = append(doc.Notes, noteJSON{Problem: note, IsLimit: slices.Contains(d.Limits, note)})
+		doc.Notes = append(doc.Notes, noteJSON{Document: note.Document(), IsLimit: slices.Contains(d.Limits, note)})
 	}
 	return doc
 }
@@ -173,7 +173,7 @@ func rankFindings(ui *console, d *cluster.Diagnosis) []doctor.Cause {
 
 	var doubts []doctor.Cause
 	for _, p := range doubtsOf(d) {
-		doubts = append(doubts, doctor.Cause{Code: p.Code, Severity: label, Message: p.Message, Remedy: p.Remedy, Steps: p.HowTo()})
+		doubts = append(doubts, doctor.Cause{Code: p.Code, Severity: label, Message: p.Message, Remedy: p.Remedy.String(), Steps: p.Remedy})
 	}
 	return slices.Concat(causes[:position], doubts, causes[position:])
 }

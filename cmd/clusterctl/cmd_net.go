@@ -182,7 +182,7 @@ func (o *netListOptions) run(c *cobra.Command, _ []string) error {
 		}
 		if err := n.CheckSupported(); err != nil {
 			info.Error = err.Error()
-			problems.Warn(problem.CodeUnmanaged, n.Node, "", "%v", err)
+			problems.Warn(problem.CodeUnmanaged, n.Node, howto.None, "%v", err)
 		}
 		out = append(out, info)
 		for _, i := range info.Interfaces {

@@ -78,7 +78,7 @@ func (o *opListOptions) run(c *cobra.Command, _ []string) error {
 				fmt.Fprintf(o.ui.messages(), "  %s\n", cli.Lines(name+": "+trial))
 			}
 		}
-		fmt.Fprint(o.ui.Out, o.ui.Remedy("  ", open.HowTo()))
+		fmt.Fprint(o.ui.Out, o.ui.Remedy("  ", open.Remedy))
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (o *opShowOptions) run(c *cobra.Command, list []string) error {
 	if err := printStepStates(o.ui, open); err != nil {
 		return err
 	}
-	fmt.Fprint(o.ui.Out, "\n"+o.ui.Remedy("  ", open.HowTo()))
+	fmt.Fprint(o.ui.Out, "\n"+o.ui.Remedy("  ", open.Remedy))
 	return nil
 }
 

@@ -36,7 +36,7 @@ func TestProblemsFitTheTerminal(t *testing.T) {
 			t.Errorf("%d lines of prose in a pipe", len(lines))
 		}
 		text := strings.Join(strings.Fields(out.String()), " ")
-		for _, want := range []string{p.Message, p.Remedy} {
+		for _, want := range []string{p.Message, p.Remedy.String()} {
 			if want = strings.Join(strings.Fields(want), " "); !strings.Contains(text, want) {
 				t.Errorf("%q is not in %q", want, text)
 			}

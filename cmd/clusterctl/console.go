@@ -22,7 +22,7 @@ import (
 type console struct {
 	*cli.Streams
 	inv      *invocation
-	complete func(problem.Command) problem.Command // makes a proposed command ready to be pasted
+	complete func(howto.CommandLine) howto.CommandLine // makes a proposed command ready to be pasted
 
 	output, color  string
 	quiet, verbose bool

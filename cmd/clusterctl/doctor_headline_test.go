@@ -11,14 +11,15 @@ import (
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func TestDoctorRanksWhatItPrints(t *testing.T) {
 	fault := doctor.Cause{Severity: problem.Error, Code: problem.CodeCannotFence, Message: "a fault"}
 	notRoot := doctor.Cause{Severity: problem.Error, Code: problem.CodeNotRoot, Message: "not root"}
 	warning := doctor.Cause{Severity: problem.Warning, Code: problem.CodeAutoUpdates, Message: "updates"}
-	doubt := problem.New(problem.Warning, problem.CodeCannotFailOver, "", "plug it in", "no carrier")
-	limit := problem.New(problem.Warning, problem.CodePowerLoss, "", "buy a PDU", "only BMCs")
+	doubt := problem.New(problem.Warning, problem.CodeCannotFailOver, "", howto.Say("plug it in"), "no carrier")
+	limit := problem.New(problem.Warning, problem.CodePowerLoss, "", howto.Say("buy a PDU"), "only BMCs")
 	const (
 		basis      = ""
 		doubtLines = "\ncheck    no carrier [cannot-fail-over]\n         -> plug it in\n"

@@ -127,7 +127,7 @@ type doctorDocument struct {
 
 // noteJSON is a note of doctor.
 type noteJSON struct {
-	problem.Problem
+	problem.Document
 	IsLimit bool `json:"limit"` // it follows from the design, and needs no checking
 }
 

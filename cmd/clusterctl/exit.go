@@ -132,7 +132,7 @@ func (runner *taskRunner) problemsOfError(err error) problem.Problems {
 	hasNoOwnCode := len(problems) == 1 && problems[0].Code == problem.CodeFailed
 	if isUsage && hasNoOwnCode {
 		problems[0].Code = problem.CodeUsage
-		problems[0].SetHowTo(runner.ui.withFlags(usage.remedy))
+		problems[0].SetRemedy(runner.ui.withFlags(usage.remedy))
 	}
 
 	if runner.isTimeout(err) {
@@ -190,7 +190,7 @@ func printErrorJSON(ui *console, err error, code int, outcome string, next howto
 	list := make([]cli.Problem, 0, len(problems))
 	for _, p := range problems {
 		list = append(list, cli.Problem{
-			Code: string(p.Code), Node: p.Node, Message: ui.inv.withName(p.Message), Remedy: p.Remedy, Steps: p.HowTo(), Accept: string(p.Harm),
+			Code: string(p.Code), Node: p.Node, Message: ui.inv.withName(p.Message), Remedy: p.Remedy.String(), Steps: p.Remedy, Accept: string(p.Harm),
 		})
 	}
 

@@ -103,7 +103,7 @@ func TestVerboseErrorsHaveTheCommandForEachOf32Nodes(t *testing.T) {
 func TestAFindingOnAFewNodesIsPrintedOnceWithEachNodesCommand(t *testing.T) {
 	stopped := func(nodes []string) (ps problem.Problems) {
 		for _, name := range nodes {
-			ps.AddWith(problem.CodeStep, name, howto.Step("Start corosync", howto.Tool("start", name)), "corosync is not running")
+			ps.Add(problem.CodeStep, name, howto.Step("Start corosync", howto.Tool("start", name)), "corosync is not running")
 		}
 		return ps
 	}

@@ -38,7 +38,7 @@ func parseNodes(list []string) ([]machine.NodeSpec, problem.Problems) {
 		if len(names) > 1 && !slices.ContainsFunc(names, func(name string) bool { return !isSimilarName(name, names[:1]) }) {
 			return nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeBadNodeSpec,
 				Message: fmt.Sprintf("invalid node %q: nodes must be separated by spaces, not commas", arg),
-				Remedy:  fmt.Sprintf("Specify the nodes as %s.", strings.Join(names, " "))}}
+				Remedy:  howto.Say(fmt.Sprintf("Specify the nodes as %s.", strings.Join(names, " ")))}}
 		}
 	}
 	return machine.ParseNodes(list)
@@ -58,12 +58,12 @@ func checkAddresses(nodes []machine.NodeSpec) problem.Problems {
 			if _, err := netip.ParseAddr(addr); err != nil && likeAddress.MatchString(addr) {
 				ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadLink, Node: n.Name,
 					Message: fmt.Sprintf("invalid IP address in link%d=%s", link, addr),
-					Remedy:  fmt.Sprintf("Specify a valid address, such as link%d=10.0.0.1.", link)})
+					Remedy:  howto.Say(fmt.Sprintf("Specify a valid address, such as link%d=10.0.0.1.", link))})
 			}
 		}
 		if port := invalidPort(n.SSH); port != "" {
 			ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadNodeSpec, Node: n.Name,
-				Message: fmt.Sprintf("invalid port %q in ssh=%s", port, n.SSH), Remedy: "Use a port between 1 and 65535."})
+				Message: fmt.Sprintf("invalid port %q in ssh=%s", port, n.SSH), Remedy: howto.Step("Use a port between 1 and 65535")})
 		}
 	}
 	return ps
@@ -113,12 +113,12 @@ func (target *clusterTarget) setHostnameRemedies(ps problem.Problems, conn *conn
 	var corrected []int
 	for i, p := range ps {
 		at := slices.IndexFunc(nodes, func(n machine.NodeSpec) bool { return n.Name == p.Node && n.Address == "" })
-		if p.Code != problem.CodeHostname || at < 0 || len(p.HowTo().Commands()) > 0 {
+		if p.Code != problem.CodeHostname || at < 0 || len(p.Remedy.Commands()) > 0 {
 			continue
 		}
 
 		if v != nil && slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return n.Name == p.Node }) {
-			ps[i].SetHowTo(howto.If("If this is the reinstalled node, log in to it, correct its /etc/hosts and set its hostname",
+			ps[i].SetRemedy(howto.If("If this is the reinstalled node, log in to it, correct its /etc/hosts and set its hostname",
 				howto.Shell("hostnamectl set-hostname "+ssh.Quote(p.Node))))
 		} else if replaceNodeName(args, p.Node, target.loginOf(conn, nodes[at])) {
 			corrected = append(corrected, i)
@@ -126,7 +126,7 @@ func (target *clusterTarget) setHostnameRemedies(ps problem.Problems, conn *conn
 	}
 
 	for _, i := range corrected {
-		ps[i].SetHowTo(howto.If("If this is the right machine, run the command again with its hostname as the node name",
+		ps[i].SetRemedy(howto.If("If this is the right machine, run the command again with its hostname as the node name",
 			target.inv.commandText(args)))
 	}
 }

@@ -26,9 +26,9 @@ func (ui *console) printProblems(ps problem.Problems) {
 		}
 		fmt.Fprintf(w, "%s: %s\n", word, cli.Lines(text))
 
-		isShared := i+1 < len(ps) && ps[i+1].Remedy == p.Remedy && ps[i+1].Node != p.Node
+		isShared := i+1 < len(ps) && ps[i+1].Remedy.String() == p.Remedy.String() && ps[i+1].Node != p.Node
 		if !isShared {
-			fmt.Fprint(ui.Err, ui.ErrRemedy(p.HowTo()))
+			fmt.Fprint(ui.Err, ui.ErrRemedy(p.Remedy))
 		}
 	}
 }
@@ -43,14 +43,14 @@ func (ui *console) withoutRepeats(ps problem.Problems) problem.Problems {
 		var remedies []howto.Remedy
 		for _, other := range alike {
 			nodes = lists.AppendNew(nodes, other.Node)
-			remedies = append(remedies, other.HowTo())
+			remedies = append(remedies, other.Remedy)
 		}
 		// The remedies for an open operation name different nodes, but any of them ends it everywhere.
 		if p.Code != problem.CodeUnfinished {
-			p.SetHowTo(ui.sharedRemedy(remedies))
+			p.SetRemedy(ui.sharedRemedy(remedies))
 		}
 		p.Node = problem.NamesOrCount(nodes)
-		if len(nodes) > cli.MostUnfolded && p.Remedy != alike[0].Remedy { // the admin has to repeat it for each of them
+		if len(nodes) > cli.MostUnfolded && p.Remedy.String() != alike[0].Remedy.String() { // the admin has to repeat it for each of them
 			p.Node = cli.Ranges(nodes)
 		}
 		unique = append(unique, p)
@@ -82,9 +82,9 @@ func causeOf(p problem.Problem) sameCause {
 	switch {
 	case p.Code == problem.CodeUnfinished:
 	case cause.hasNode:
-		cause.remedy = p.HowTo().Outline(p.Node)
+		cause.remedy = p.Remedy.Outline(p.Node)
 	default:
-		cause.remedy = p.Remedy
+		cause.remedy = p.Remedy.String()
 	}
 	return cause
 }
@@ -117,7 +117,7 @@ func (ui *console) printProblem(w io.Writer, p problem.Problem) {
 		style = cli.Warn
 	}
 	fmt.Fprint(w, ui.Paragraph(ui.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
-	fmt.Fprint(w, ui.Remedy(findingIndent, p.HowTo()))
+	fmt.Fprint(w, ui.Remedy(findingIndent, p.Remedy))
 }
 
 // nodeList names all of the nodes: few with a separator between them, and many as ranges.
@@ -156,9 +156,9 @@ func (ui *console) foldProblems(ps problem.Problems) problem.Problems {
 	}, func(first *problem.Problem, alike []problem.Problem) {
 		var remedies []howto.Remedy
 		for _, p := range alike {
-			remedies = append(remedies, p.HowTo())
+			remedies = append(remedies, p.Remedy)
 		}
-		first.SetHowTo(ui.sharedRemedy(remedies))
+		first.SetRemedy(ui.sharedRemedy(remedies))
 	})
 }
 
@@ -217,7 +217,7 @@ func foldNodeLines(text string) string {
 func foldFindings(ui *console, ps problem.Problems) problem.Problems {
 	ps = ui.foldProblems(ps)
 	var folded problem.Problems
-	for _, alike := range lists.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy) }) {
+	for _, alike := range lists.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy.String()) }) {
 		nodes := len(lists.GroupBy(alike, func(p problem.Problem) string { return p.Node }))
 		if ui.Folds(nodes) && alike[0].Severity == problem.Warning {
 			alike[0].Message += fmt.Sprintf(" (%d nodes have similar warnings; use -v to list them)", nodes)

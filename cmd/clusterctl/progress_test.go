@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // printingParts returns parts that print everything to out, as into a pipe.
@@ -61,14 +62,14 @@ func TestProgressShowsPhasesAndTheStepThatFails(t *testing.T) {
 
 func TestEachCauseIsPrintedOnce(t *testing.T) {
 	var ps problem.Problems
-	ps.Add(problem.CodeStep, "n1", "free it", "disk full")
-	ps.Add(problem.CodeStep, "n3", "free it", "no inodes")
-	ps.Add(problem.CodeStep, "n2", "free it", "disk full")
-	ps.Add(problem.CodeStep, "n1", "free it", "disk full")
-	ps.Add(problem.CodeStep, "n4", "", "start failed\nthe log")
-	ps.Add(problem.CodeStep, "n4", "", "undo failed\nthe log\nmore")
-	ps.Add(problem.CodeUnfinished, "n1", "undo it from n1", "an operation is open")
-	ps.Add(problem.CodeUnfinished, "n2", "undo it from n2", "an operation is open")
+	ps.Add(problem.CodeStep, "n1", howto.Say("free it"), "disk full")
+	ps.Add(problem.CodeStep, "n3", howto.Say("free it"), "no inodes")
+	ps.Add(problem.CodeStep, "n2", howto.Say("free it"), "disk full")
+	ps.Add(problem.CodeStep, "n1", howto.Say("free it"), "disk full")
+	ps.Add(problem.CodeStep, "n4", howto.None, "start failed\nthe log")
+	ps.Add(problem.CodeStep, "n4", howto.None, "undo failed\nthe log\nmore")
+	ps.Add(problem.CodeUnfinished, "n1", howto.Say("undo it from n1"), "an operation is open")
+	ps.Add(problem.CodeUnfinished, "n2", howto.Say("undo it from n2"), "an operation is open")
 	sh, out := printingParts(false)
 	sh.ui.printProblems(ps)
 	const want = `error: n1, n2: disk full

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -37,7 +38,7 @@ func (prompt *prompter) canAsk(what string) error {
 	}
 	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNeedsYes,
 		Message: fmt.Sprintf("%s requires confirmation, but no terminal is available", what),
-		Remedy:  "Use --yes to proceed without confirmation."}}
+		Remedy:  howto.Step("Use --yes to proceed without confirmation")}}
 }
 
 // askToContinue asks for confirmation. If the answer is no, it returns errDeclined. See canAsk.

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 func TestOneQuestionAcceptsTheHarmsOfAPlan(t *testing.T) {
@@ -29,7 +30,7 @@ func TestOneQuestionAcceptsTheHarmsOfAPlan(t *testing.T) {
 			streams := &cli.Streams{In: strings.NewReader(tt.answer + "\n"), Err: &screen, InTTY: tt.isTerminal, ErrTTY: tt.isTerminal}
 			prompt := &prompter{ui: &console{Streams: streams}, yes: tt.yes}
 			plan := &node.Plan{}
-			plan.Notes.Warn(problem.CodeFence, "", "", "a risk")
+			plan.Notes.Warn(problem.CodeFence, "", howto.None, "a risk")
 			if tt.isHarm {
 				plan.Notes[0] = plan.Notes[0].AsHarm("n2")
 			}

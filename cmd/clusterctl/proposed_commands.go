@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
 
@@ -24,16 +23,16 @@ func (ui *console) withFlags(remedy howto.Remedy) howto.Remedy { return remedy.C
 func (ui *console) completed(c howto.Command) howto.Command { return c.Completed(ui.complete) }
 
 // completeCommand makes a proposed command ready to be pasted where this one was typed.
-func (target *clusterTarget) completeCommand(c problem.Command) problem.Command {
+func (target *clusterTarget) completeCommand(c howto.CommandLine) howto.CommandLine {
 	if c.Args == nil {
 		return target.completeForNode(c)
 	}
-	return problem.Command{Program: target.inv.name(), Args: target.completeForCluster(c).Args}
+	return howto.CommandLine{Program: target.inv.name(), Args: target.completeForCluster(c).Args}
 }
 
 // completeForCluster adds flags to a proposed command: those that chose the cluster, and those by
 // which its nodes are reached. Without them the command could change another cluster.
-func (target *clusterTarget) completeForCluster(c problem.Command) problem.Command {
+func (target *clusterTarget) completeForCluster(c howto.CommandLine) howto.CommandLine {
 	var chosen []string
 	// The command names a node or a cluster itself.
 	if len(c.Args) > 2 && (c.Args[0] == "-H" || c.Args[0] == "-c") {
@@ -61,7 +60,7 @@ func (target *clusterTarget) completeForCluster(c problem.Command) problem.Comma
 
 // completeForNode adds the flags of SSH to a command for the shell of a node. It also adds sudo
 // if the command needs it.
-func (target *clusterTarget) completeForNode(c problem.Command) problem.Command {
+func (target *clusterTarget) completeForNode(c howto.CommandLine) howto.CommandLine {
 	user, _, _ := strings.Cut(c.Login, "@")
 	c.Sudo = target.ssh.Sudo && user != "root" && (c.Login != "" || os.Geteuid() != 0)
 	jump := target.ssh.Jump

@@ -16,7 +16,6 @@ import (
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
@@ -30,27 +29,26 @@ func TestCommandsThatAreProposedAreAboutTheSameCluster(t *testing.T) {
 	jump := &clusterTarget{host: "prod1", ssh: ssh.Options{Jump: "gate"}}
 	all := &clusterTarget{cluster: "prod", sshConfig: "my config", ssh: ssh.Options{Identities: []string{"key"}, Jump: "gate", Login: "admin", Sudo: true}}
 	tests := []struct {
-		target     *clusterTarget
-		text, want string
+		target  *clusterTarget
+		command howto.Command
+		want    string
 	}{
-		{&clusterTarget{}, problem.ToolCommand("conf", "sync"), "clusterctl conf sync"},
-		{prod, problem.ToolCommand("start", "n1", "n 2"), "clusterctl -H prod1 start n1 'n 2'"},
-		{prod, problem.ToolCommand("add") + ", or " + problem.ToolCommand("delnode") + ", makes it a node", "clusterctl -H prod1 add, or clusterctl -H prod1 delnode, makes it a node"},
-		{all, problem.ToolCommand("doctor", "--fix"), "clusterctl -c prod -i key -F 'my config' -J gate -l admin --sudo doctor --fix"},
-		{&clusterTarget{host: "me@it's here"}, problem.ToolCommand("op", "undo", "X"), `clusterctl -H 'me@it'\''s here' op undo X`},
+		{&clusterTarget{}, howto.Tool("conf", "sync"), "clusterctl conf sync"},
+		{prod, howto.Tool("start", "n1", "n 2"), "clusterctl -H prod1 start n1 'n 2'"},
+		{all, howto.Tool("doctor", "--fix"), "clusterctl -c prod -i key -F 'my config' -J gate -l admin --sudo doctor --fix"},
+		{&clusterTarget{host: "me@it's here"}, howto.Tool("op", "undo", "X"), `clusterctl -H 'me@it'\''s here' op undo X`},
 
 		// a node that is meant stays the one
-		{prod, "data: " + problem.ToolCommand("-H", "n1", "expected", "2"), "data: clusterctl -H n1 expected 2"},
-		{jump, problem.ToolCommand("-H", "n 1", "expected", "2"), "clusterctl -H 'n 1' -J gate expected 2"},
+		{prod, howto.Tool("-H", "n1", "expected", "2"), "clusterctl -H n1 expected 2"},
+		{jump, howto.Tool("-H", "n 1", "expected", "2"), "clusterctl -H 'n 1' -J gate expected 2"},
 
 		// a command that is carried out on a machine itself, or finds no cluster
-		{prod, problem.ToolCommand("conf", "check", "--here") + " there says what is wrong", "clusterctl conf check --here there says what is wrong"},
-		{prod, problem.ToolCommand("conf", "check", "--file", "x"), "clusterctl conf check --file x"},
-		{prod, "another clusterctl holds it", "another clusterctl holds it"},
+		{prod, howto.Tool("conf", "check", "--here"), "clusterctl conf check --here"},
+		{prod, howto.Tool("conf", "check", "--file", "x"), "clusterctl conf check --file x"},
 	}
 	for _, tt := range tests {
 		tt.target.inv = &invocation{}
-		if got := howto.Parse(tt.text).Completed(tt.target.completeCommand).String(); got != tt.want {
+		if got := tt.command.Completed(tt.target.completeCommand).String(); got != tt.want {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
 	}
@@ -62,16 +60,16 @@ func TestCommandsForANodeReachItTheSameWay(t *testing.T) {
 	sudo := &clusterTarget{ssh: ssh.Options{Sudo: true}}
 	tests := []struct {
 		target  *clusterTarget
-		command problem.Command
+		command howto.CommandLine
 		want    string
 	}{
-		{&clusterTarget{}, problem.Command{Script: "true", Login: "root@n1"}, "ssh root@n1 true"},
-		{all, problem.Command{Script: "true", Login: "admin@n1"}, "ssh -i key -F 'my config' -J gate admin@n1 sudo true"},
-		{all, problem.Command{Script: "true", Login: "root@n1", Port: "2222"}, "ssh -i key -F 'my config' -J gate -p 2222 root@n1 true"},
-		{sudo, problem.Command{Script: "rm a; mv b c", Login: "admin@n1"}, "ssh admin@n1 " + ssh.Quote("sudo sh -c 'rm a; mv b c'")},
-		{&clusterTarget{}, problem.Command{Script: "rm a; mv b c", Login: "root@n1"}, "ssh root@n1 'rm a; mv b c'"},
-		{&clusterTarget{}, problem.Command{Script: "rm a; mv b c"}, "rm a; mv b c"},
-		{&clusterTarget{knownHosts: "hosts", ssh: ssh.Options{Jump: "me@gate"}}, problem.Command{Script: "true", Login: "root@n1"}, "ssh -J me@gate -o UserKnownHostsFile=hosts root@n1 true"},
+		{&clusterTarget{}, howto.CommandLine{Script: "true", Login: "root@n1"}, "ssh root@n1 true"},
+		{all, howto.CommandLine{Script: "true", Login: "admin@n1"}, "ssh -i key -F 'my config' -J gate admin@n1 sudo true"},
+		{all, howto.CommandLine{Script: "true", Login: "root@n1", Port: "2222"}, "ssh -i key -F 'my config' -J gate -p 2222 root@n1 true"},
+		{sudo, howto.CommandLine{Script: "rm a; mv b c", Login: "admin@n1"}, "ssh admin@n1 " + ssh.Quote("sudo sh -c 'rm a; mv b c'")},
+		{&clusterTarget{}, howto.CommandLine{Script: "rm a; mv b c", Login: "root@n1"}, "ssh root@n1 'rm a; mv b c'"},
+		{&clusterTarget{}, howto.CommandLine{Script: "rm a; mv b c"}, "rm a; mv b c"},
+		{&clusterTarget{knownHosts: "hosts", ssh: ssh.Options{Jump: "me@gate"}}, howto.CommandLine{Script: "true", Login: "root@n1"}, "ssh -J me@gate -o UserKnownHostsFile=hosts root@n1 true"},
 	}
 	for _, tt := range tests {
 		if got := tt.target.completeCommand(tt.command).String(); got != tt.want {
@@ -133,7 +131,7 @@ func TestStatusRepeatsWhichCluster(t *testing.T) {
 	}
 	remedies := ""
 	for _, p := range status.Problems {
-		remedies += p.Remedy + "\n"
+		remedies += p.Remedy.String() + "\n"
 	}
 	if all, right := strings.Count(remedies, "clusterctl "), strings.Count(remedies, "clusterctl -H prod1 "); all == 0 || right != all {
 		t.Errorf("%d of %d commands name the cluster: %s", right, all, remedies)

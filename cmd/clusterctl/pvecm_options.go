@@ -127,7 +127,7 @@ func parsePvecmLink(ps *problem.Problems, link int, value string) (address strin
 		case address == "" && !strings.Contains(host, "="):
 			address = host
 		default:
-			ps.Add(problem.CodeBadLink, "", remedy, "invalid setting %q in --link%d %s", part, link, value)
+			ps.Add(problem.CodeBadLink, "", howto.Say(remedy), "invalid setting %q in --link%d %s", part, link, value)
 		}
 	}
 	return address, priority
@@ -140,7 +140,7 @@ func pvecmAddress(ps *problem.Problems, link int, options ...string) (address st
 			continue
 		}
 		if address != "" && address != given {
-			ps.Add(problem.CodeDuplicate, "", "Specify only one address per link.",
+			ps.Add(problem.CodeDuplicate, "", howto.Step("Specify only one address per link"),
 				"conflicting addresses for link %d: %s and %s", link, address, given)
 		}
 		address = given
@@ -190,7 +190,8 @@ func (o *pvecmNodeOptions) nodeArgument(ps *problem.Problems, name string) strin
 		if address != "" {
 			arg += fmt.Sprintf(",link%d=%s", n, address)
 		} else if o.link[n] != "" {
-			ps.Add(problem.CodeBadLink, "", "Use the format ADDR or ADDR,priority=P.", "missing address in --link%d %s", n, o.link[n])
+			ps.Add(problem.CodeBadLink, "", howto.Step("Use the format ADDR or ADDR,priority=P"),
+				"missing address in --link%d %s", n, o.link[n])
 		}
 	}
 	if o.nodeid != "" {
@@ -209,7 +210,7 @@ func (o *pvecmNodeOptions) priorityWarnings() problem.Problems {
 		if _, priority := parsePvecmLink(&reportedElsewhere, n, o.link[n]); priority != nil {
 			remedy := howto.Step("To change the priority after joining, run",
 				proposal("link", "set", strconv.Itoa(n), "--priority", strconv.Itoa(*priority)))
-			warnings.WarnWith(problem.CodeBadLink, "", remedy,
+			warnings.Warn(problem.CodeBadLink, "", remedy,
 				"ignoring the priority of link %d: link priorities are cluster-wide settings", n)
 		}
 	}

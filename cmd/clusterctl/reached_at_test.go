@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -40,7 +40,7 @@ func TestAnSSHCommandUsesOnlyNamesThatSSHKnows(t *testing.T) {
 	sh.target.noteAddress("n2", "root@10.0.0.2:22")
 	sh.target.noteAddress("n3", "root@10.0.0.3:22")
 	for name, want := range map[string]string{"n1": "root@n1", "n2": "root@n2", "n3": "root@10.0.0.3"} {
-		if got := sh.ui.complete(problem.Command{Script: "true", Login: "root@" + name}).Login; got != want {
+		if got := sh.ui.complete(howto.CommandLine{Script: "true", Login: "root@" + name}).Login; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

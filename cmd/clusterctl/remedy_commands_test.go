@@ -290,13 +290,13 @@ func TestProblemsOfSeveralNodesShareOnlyTheSameCommands(t *testing.T) {
 	} {
 		var ps problem.Problems
 		for i, node := range []string{"n2", "n3"} {
-			ps.AddWith(problem.CodeLeftover, node, howto.Step("On the node, run", howto.Shell(c.scripts[i])), "it is in the way")
+			ps.Add(problem.CodeLeftover, node, howto.Step("On the node, run", howto.Shell(c.scripts[i])), "it is in the way")
 		}
 		sh := testShared(Env{})
 		for _, merged := range []problem.Problems{sh.ui.withoutRepeats(ps), sh.ui.foldProblems(ps)} {
 			var got []string
 			for _, p := range merged {
-				got = append(got, fmt.Sprint(p.Node, ": ", p.HowTo().Lines()))
+				got = append(got, fmt.Sprint(p.Node, ": ", p.Remedy.Lines()))
 			}
 			if !slices.Equal(got, c.want) {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
+	"clusterctl/internal/howto"
 )
 
 // taskRunner calls the Client within the time limits. It has each plan approved, and reports how a failed one has ended.
@@ -120,7 +121,7 @@ func (runner *taskRunner) approvePlan(ctx context.Context, t *cluster.Task, p *c
 	isRefused := len(t.Plan.Harms()) > 0 && !runner.prompt.asksAboutHarms()
 	if !runner.dryRun && !isRefused {
 		for _, w := range runner.ui.withoutRepeats(notes.WithCommands(runner.ui.complete)) {
-			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.HowTo())
+			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
 		}
 		for _, line := range workLines(t.Plan) {
 			p.Warn(line)
@@ -200,8 +201,8 @@ func (runner *taskRunner) withTimeoutProblem(problems problem.Problems, err erro
 
 	_, isUnfinished := errors.AsType[*operation.UnfinishedOpError](err)
 	canBeRepeated := !isUnfinished && operation.CommitPointOf(err) == ""
-	if canBeRepeated && timeout.Remedy == "" {
-		timeout.Remedy = "Try again with a longer timeout."
+	if canBeRepeated && timeout.Remedy.String() == "" {
+		timeout.Remedy = howto.Step("Try again with a longer timeout")
 	}
 	return problems
 }

@@ -28,7 +28,7 @@ func (conns *connections) savedSeeds(ctx context.Context, name string) (*connect
 		return nil, nil, unknownCluster(contacts, name)
 	}
 	if err != nil {
-		ps.Add(problem.CodeNoCluster, "", "Fix the file, or use -H to specify any node in the cluster.", "%v", err)
+		ps.Add(problem.CodeNoCluster, "", howto.Step("Fix the file, or use -H to specify any node in the cluster"), "%v", err)
 		return nil, nil, ps
 	}
 
@@ -38,7 +38,7 @@ func (conns *connections) savedSeeds(ctx context.Context, name string) (*connect
 		return nil, nil, err
 	}
 	if len(names) == 0 {
-		ps.Add(problem.CodeNoCluster, "", `Add a line such as "Host n1" for each node, or use -H to specify any node in the cluster.`,
+		ps.Add(problem.CodeNoCluster, "", howto.Say(`Add a line such as "Host n1" for each node, or use -H to specify any node in the cluster.`),
 			"no nodes found in %s: the file has no Host line with a plain hostname (comments, patterns and Include are ignored)",
 			contacts.Path(name))
 		return nil, nil, ps
@@ -178,7 +178,7 @@ func (conns *connections) checkKnownNodesGone(ctx context.Context, conn *connect
 		remedy := howto.Join(howto.Step("Power off the node"),
 			howto.OrIf(fmt.Sprintf("If the node belongs to a different cluster with the same name, rename the file %s instead",
 				conns.target.contacts().Path(name))))
-		ps.AddWith(problem.CodeExists, survivor, remedy, "the node is reachable and still belongs to cluster %s", name)
+		ps.Add(problem.CodeExists, survivor, remedy, "the node is reachable and still belongs to cluster %s", name)
 	}
 	return ps.Err()
 }

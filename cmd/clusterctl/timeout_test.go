@@ -66,8 +66,8 @@ func TestAnExpiredTimeoutIsReportedOnceWithItsCode(t *testing.T) {
 			}
 
 			timeout := problems[slices.Index(codes, problem.CodeTimeout)]
-			if !strings.HasPrefix(timeout.Message, "the command timed out after 1ns (--timeout)") || timeout.Remedy != tt.wantRemedy {
-				t.Errorf("got %q, with the remedy %q", timeout.Message, timeout.Remedy)
+			if !strings.HasPrefix(timeout.Message, "the command timed out after 1ns (--timeout)") || timeout.Remedy.String() != tt.wantRemedy {
+				t.Errorf("got %q, with the remedy %q", timeout.Message, timeout.Remedy.String())
 			}
 		})
 	}

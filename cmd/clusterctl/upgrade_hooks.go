@@ -142,7 +142,7 @@ func (h *hookFlags) run(ctx context.Context, report operation.Reporter, moment, 
 		err = fmt.Errorf("%w:\n%s", err, text)
 	}
 	return &problem.NodeError{Node: name, Code: problem.CodeStep, Err: err,
-		Remedy: fmt.Sprintf("Fix the problem that the hook reported, and specify --%s again when you resume.", moment)}
+		Remedy: howto.Say(fmt.Sprintf("Fix the problem that the hook reported, and specify --%s again when you resume.", moment))}
 }
 
 // outputTail keeps the end of what is written to it.

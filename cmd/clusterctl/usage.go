@@ -121,7 +121,7 @@ func noArguments(c *cobra.Command, arg string) error {
 func checkNodesOrAll(c *cobra.Command, nodes []string) error {
 	var ps problem.Problems
 	if all, _ := c.Flags().GetBool("all"); all && len(nodes) > 0 && strings.Contains(c.Use, "|--all") {
-		ps.Add(problem.CodeBadOption, "", "Specify either --all or a list of nodes.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify either --all or a list of nodes"),
 			"--all cannot be combined with node names (%s)", problem.AndList(nodes))
 	}
 	return ps.Err()

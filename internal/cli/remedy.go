@@ -27,7 +27,7 @@ func layOutRemedy(indent string, remedy howto.Remedy, width int) string {
 	head := indent + remedyMark
 	margin := strings.Repeat(" ", len(head))
 	for _, item := range remedy.Items() {
-		out.WriteString(breakLine(head, Clean(item.Text()), width) + "\n")
+		out.WriteString(breakLine(head, Clean(item.Sentence), width) + "\n")
 		for _, command := range item.Lines() {
 			out.WriteString(margin + shortIndent + Clean(command) + "\n")
 		}

@@ -147,7 +147,7 @@ func (c Command) Args() []string {
 }
 
 // Completed is Remedy.Completed for one command.
-func (c Command) Completed(complete func(CommandLine) CommandLine) Command {
+func (c Command) Completed(complete CompleteCommand) Command {
 	if complete == nil || c.isComplete || c == NoCommand {
 		return c
 	}
@@ -238,7 +238,7 @@ const productName = "clusterctl"
 // clusterctl. Otherwise it is one for the shell of a machine.
 type CommandLine struct {
 	Args    []string // the words after clusterctl
-	Program string   `json:",omitempty"` // the name by which clusterctl is run; "": clusterctl
+	Program string   // the name by which clusterctl is run; "": clusterctl
 
 	Script  string
 	Login   string   // the machine for ssh, as user@host; "": this machine
@@ -246,6 +246,9 @@ type CommandLine struct {
 	Options []string // options of ssh
 	Sudo    bool     // the script is run by sudo
 }
+
+// CompleteCommand adds to a command what it needs where it is shown, such as the -H by which the cluster was found.
+type CompleteCommand func(CommandLine) CommandLine
 
 // String returns the command line as a shell takes it. Node names and paths come from
 // other machines, so every word is quoted: a shell runs this command and nothing else.

@@ -10,6 +10,7 @@
 package howto
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -33,7 +34,6 @@ type Item struct {
 	IsConditional bool
 
 	commands list[Command]
-	hasMarks bool // see Parse
 }
 
 // withoutLineBreaks keeps text from a node from adding lines to a remedy.
@@ -87,6 +87,18 @@ func Join(remedies ...Remedy) Remedy {
 		items = append(items, r.Items()...)
 	}
 	return Of(items...)
+}
+
+// OfError returns the remedy of the first error in err's chain that has one.
+func OfError(err error) (Remedy, bool) {
+	found, ok := errors.AsType[interface {
+		error
+		HowTo() Remedy
+	}](err)
+	if !ok {
+		return None, false
+	}
+	return found.HowTo(), true
 }
 
 // Items returns the steps.
@@ -291,11 +303,11 @@ func (r Remedy) openScripts() []string {
 
 // Completed returns the remedy with what its commands need where they are shown, such as -H. A command is only
 // completed once. If complete is nil, the commands stay as they are.
-func (r Remedy) Completed(complete func(CommandLine) CommandLine) Remedy {
+func (r Remedy) Completed(complete CompleteCommand) Remedy {
 	if complete == nil {
 		return r
 	}
-	return r.withMarksCompleted(complete).withCommands(func(_ Item, c Command) Command { return c.Completed(complete) })
+	return r.withCommands(func(_ Item, c Command) Command { return c.Completed(complete) })
 }
 
 // ForEach returns the remedy with the commands that were made by Shell repeated for each of the nodes. They are written

@@ -142,13 +142,6 @@ func TestWhatACommandIsGoodFor(t *testing.T) {
 	}
 }
 
-func TestARemedyThatIsAStringKeepsItsCommands(t *testing.T) {
-	remedy := howto.Join(howto.Step("Stop it", howto.Tool("stop", "n 1")), howto.Step("Then", howto.Through("n2", "root@n2", "", "true")))
-	if got := howto.Parse(remedy.InText()); got != remedy {
-		t.Errorf("got %q, want %q", got, remedy)
-	}
-}
-
 func TestTheUsualWayHasNoAlternativeAndNothingDrastic(t *testing.T) {
 	remedy := howto.Join(
 		howto.Step("Start it", howto.Tool("start", "n3")),

@@ -9,14 +9,6 @@ import (
 // indent is before each command in the text of a remedy.
 const indent = "  "
 
-// Text returns the step's sentence as it is printed.
-func (i Item) Text() string {
-	if i.hasMarks {
-		return PlainText(i.Sentence)
-	}
-	return i.Sentence
-}
-
 // Lines returns the step's commands as they are printed. A line that several nodes need appears once.
 func (i Item) Lines() []string {
 	var lines []string
@@ -46,7 +38,7 @@ func (r Remedy) Lines() []string {
 func (r Remedy) String() string {
 	var lines []string
 	for _, item := range r.Items() {
-		lines = append(lines, item.Text())
+		lines = append(lines, item.Sentence)
 		for _, line := range item.Lines() {
 			lines = append(lines, indent+line)
 		}
@@ -55,15 +47,13 @@ func (r Remedy) String() string {
 }
 
 // OneLine returns the remedy on one line, for an error string or a log.
-func (r Remedy) OneLine() string { return r.oneLine(Item.Text, Item.Lines) }
-
-func (r Remedy) oneLine(sentence func(Item) string, commands func(Item) []string) string {
+func (r Remedy) OneLine() string {
 	var line strings.Builder
 	separator := ""
 	for _, item := range r.Items() {
-		line.WriteString(separator + sentence(item))
+		line.WriteString(separator + item.Sentence)
 		separator = " "
-		if lines := commands(item); len(lines) > 0 {
+		if lines := item.Lines(); len(lines) > 0 {
 			line.WriteString(" " + strings.Join(lines, "; "))
 			separator = "; "
 		}
@@ -91,7 +81,7 @@ type commandJSON struct {
 func (r Remedy) MarshalJSON() ([]byte, error) {
 	steps := []stepJSON{}
 	for i, item := range r.Items() {
-		step := stepJSON{item.Text(), item.IsAlternative && i > 0, item.IsConditional, []commandJSON{}}
+		step := stepJSON{item.Sentence, item.IsAlternative && i > 0, item.IsConditional, []commandJSON{}}
 		for _, c := range item.Commands() {
 			command := commandJSON{c.Args(), c.place, c.node, c.String(), c.isReadOnly, append([]string{}, c.Placeholders()...)}
 			if c.place == Described || c.LacksNode() { // a script must not guess where
@@ -101,11 +91,15 @@ func (r Remedy) MarshalJSON() ([]byte, error) {
 		}
 		steps = append(steps, step)
 	}
+	return Marshal(steps)
+}
 
+// Marshal is json.Marshal for a value that has commands. It leaves &, < and > to the encoder of the whole document.
+func Marshal(value any) ([]byte, error) {
 	var doc strings.Builder
 	e := json.NewEncoder(&doc)
-	e.SetEscapeHTML(false) // the caller's encoder decides that
-	err := e.Encode(steps)
+	e.SetEscapeHTML(false)
+	err := e.Encode(value)
 	return []byte(doc.String()), err
 }
 

@@ -109,7 +109,7 @@ func NotRestored(t *testing.T, err error) string {
 		t.Fatalf("want a rollback that has not restored the cluster, got %T: %v", err, err)
 	}
 	ps := problem.ProblemsOf(left.Undo)
-	if slices.ContainsFunc(ps, func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored || p.Remedy == "" }) {
+	if slices.ContainsFunc(ps, func(p problem.Problem) bool { return p.Code != problem.CodeNotRestored || p.Remedy.String() == "" }) {
 		t.Errorf("each difference needs its code and a remedy: %+v", ps)
 	}
 	return ps.Error()

@@ -266,7 +266,7 @@ func (m *Machine) judgeCephStop(asked time.Duration) {
 // wasToldToClearNoout reports whether a rollback has failed, and named the command that clears the flag of an OSD.
 func (p *player) wasToldToClearNoout(m *Machine) bool {
 	return slices.ContainsFunc(p.reported, func(said problem.Problem) bool {
-		return said.Code == problem.CodeNotRestored && proposes(said.Remedy, "ceph osd unset-group noout "+m.osd.name)
+		return said.Code == problem.CodeNotRestored && proposes(said.Remedy.String(), "ceph osd unset-group noout "+m.osd.name)
 	})
 }
 

@@ -147,7 +147,7 @@ func (p *player) startHAByHand() {
 	}
 	for _, said := range p.reported {
 		nodes, _, _ := strings.Cut(said.String(), ":") // one message may be about several
-		_, units, _ := strings.Cut(said.Remedy, "systemctl start ")
+		_, units, _ := strings.Cut(said.Remedy.String(), "systemctl start ")
 		for _, m := range p.all {
 			for _, name := range []string{crmUnit, lrmUnit} {
 				if strings.Contains(nodes, m.name) && strings.Contains(units, name) && m.units[name].active == "inactive" {

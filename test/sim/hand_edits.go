@@ -188,7 +188,7 @@ func (w *World) judgeVersionAfterEdit(m *Machine, c *config) {
 // this advice.
 func (p *player) wasShownConflict(path, advice string) bool {
 	return slices.ContainsFunc(p.reported, func(said problem.Problem) bool {
-		return strings.Contains(said.Remedy, advice) && strings.Contains(said.Message, path) && (hasEdit(said.Message+"\n") || strings.Contains(said.Message+"\n", editedComment))
+		return strings.Contains(said.Remedy.String(), advice) && strings.Contains(said.Message, path) && (hasEdit(said.Message+"\n") || strings.Contains(said.Message+"\n", editedComment))
 	})
 }
 
@@ -221,7 +221,7 @@ func (p *player) judgeEdits(ctx context.Context) {
 	}
 	from := ""
 	for _, said := range p.reported {
-		if names := proposedNodes(said.Remedy, "clusterctl conf sync --from"); names != nil && said.Code == problem.CodeNotRestored {
+		if names := proposedNodes(said.Remedy.String(), "clusterctl conf sync --from"); names != nil && said.Code == problem.CodeNotRestored {
 			from = names[0]
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/quorum"
 )
 
@@ -79,7 +80,7 @@ func (a *Admin) Connect(ctx context.Context, n node.PlanNode) (node.Node, error)
 		return &arbiter{w: a.w}, nil
 	}
 	m := a.w.Machine(n.Name)
-	away := &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: errors.New("no route"), Remedy: "Check that the node is reachable over SSH."}
+	away := &problem.NodeError{Node: n.Name, Code: problem.CodeUnreachable, Err: errors.New("no route"), Remedy: howto.Step("Check that the node is reachable over SSH")}
 	if m == nil {
 		return nil, away
 	}
@@ -105,7 +106,7 @@ func (a *Admin) Connect(ctx context.Context, n node.PlanNode) (node.Node, error)
 		}
 		if m.refusesLogin {
 			_ = c.Close()
-			return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeAuth, Err: errors.New("permission denied"), Remedy: "Check the SSH key."}
+			return nil, &problem.NodeError{Node: n.Name, Code: problem.CodeAuth, Err: errors.New("permission denied"), Remedy: howto.Step("Check the SSH key")}
 		}
 		return c, nil
 	case <-ctx.Done():

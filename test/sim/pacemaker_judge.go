@@ -166,7 +166,7 @@ func (p *player) forgetByHand(ctx context.Context) {
 	}
 	for _, gone := range p.all {
 		command := fmt.Sprint("crm_node --force -R ", p.nodeID(gone))
-		if !slices.ContainsFunc(status.Problems, func(found problem.Problem) bool { return strings.Contains(found.Remedy, command) }) {
+		if !slices.ContainsFunc(status.Problems, func(found problem.Problem) bool { return strings.Contains(found.Remedy.String(), command) }) {
 			continue
 		}
 		for _, c := range p.pacemaker.controllers {
@@ -231,7 +231,7 @@ func (p *player) judgeResources(ctx context.Context) {
 func (p *player) wasToldToStart(m *Machine) bool {
 	command := regexp.MustCompile(`clusterctl start( \w+)* ` + m.name + `\b`)
 	return slices.ContainsFunc(p.reported, func(said problem.Problem) bool {
-		return said.Code == problem.CodeNotRestored && command.MatchString(said.Remedy)
+		return said.Code == problem.CodeNotRestored && command.MatchString(said.Remedy.String())
 	})
 }
 
@@ -296,7 +296,7 @@ func (p *pacemakerCluster) judgeNode(m *Machine) {
 // undrainAsTold runs undrain for the nodes for which a rollback has named that command.
 func (p *player) undrainAsTold(ctx context.Context) {
 	for _, said := range p.reported {
-		if said.Code != problem.CodeNotRestored || !proposes(said.Remedy, "clusterctl undrain "+said.Node) {
+		if said.Code != problem.CodeNotRestored || !proposes(said.Remedy.String(), "clusterctl undrain "+said.Node) {
 			continue
 		}
 		if err := p.Admin(52).Run(ctx, throughClient((*cluster.Client).Undrain, planner.ServiceSpec{Nodes: []string{said.Node}})); err != nil {

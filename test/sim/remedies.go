@@ -28,7 +28,7 @@ func (p *player) startCorosyncByHand() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, said := range p.reported {
-		isAdvised := proposes(said.Remedy, "systemctl start corosync") && proposes(said.Remedy, "clusterctl op undo")
+		isAdvised := proposes(said.Remedy.String(), "systemctl start corosync") && proposes(said.Remedy.String(), "clusterctl op undo")
 		if m := p.Machine(said.Node); isAdvised && m != nil && m.up {
 			_ = m.Start("corosync") // the next undo tells
 			p.wakeUp()

@@ -182,7 +182,9 @@ func (p *player) judgeFailedResume(began time.Duration, expected []refusal, err 
 		p.Trouble(fmt.Sprintf("op resume fails although the faults are over: %v (%s)", onOneLine(err), said[0].Code))
 	}
 
-	if slices.ContainsFunc(said, func(one problem.Problem) bool { return strings.Contains(one.Remedy, "stonith_admin --cleanup") }) {
+	if slices.ContainsFunc(said, func(one problem.Problem) bool {
+		return strings.Contains(one.Remedy.String(), "stonith_admin --cleanup")
+	}) {
 		p.pacemaker.clearFencingHistory()
 	}
 }

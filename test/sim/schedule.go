@@ -19,6 +19,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -237,7 +238,7 @@ func onOneLine(err error) error {
 	}
 	var texts []string
 	for _, pr := range problem.ProblemsOf(err) {
-		pr.Remedy = ""
+		pr.Remedy = howto.None
 		text, _, _ := strings.Cut(pr.String(), "\n")
 		texts = append(texts, text)
 	}

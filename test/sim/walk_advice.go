@@ -39,7 +39,7 @@ func (a advice) String() string { return fmt.Sprintf("%s: %s %s", a.code, a.node
 func adviceOfProblems(ps problem.Problems) []advice {
 	var all []advice
 	for _, p := range ps {
-		all = append(all, advice{p.Code, p.Node, p.Message, p.HowTo()})
+		all = append(all, advice{p.Code, p.Node, p.Message, p.Remedy})
 	}
 	return all
 }

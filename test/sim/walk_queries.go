@@ -141,7 +141,7 @@ func (c *invocation) noteAdvice(s *status.Status) {
 		return
 	}
 
-	commands := s.Problems[0].HowTo().Lines()
+	commands := s.Problems[0].Remedy.Lines()
 	if args, isOurs := strings.CutPrefix(commands[len(w.o.Steps)%len(commands)], "clusterctl "); isOurs {
 		w.forecast = &forecast{move: append(Move{"-H", c.host}, strings.Fields(args)...), sides: len(w.quoratePartitions())}
 	}

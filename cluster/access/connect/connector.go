@@ -162,7 +162,7 @@ const checkTheShell = "Check that the node's login shell works and that its disk
 // dialErr returns the error for a node that could not be reached, with a code for
 // the cause.
 func dialErr(node string, err error) error {
-	ne := &problem.NodeError{Node: node, Code: problem.CodeUnreachable, Err: err, Remedy: "Check that the node is reachable over SSH."}
+	ne := &problem.NodeError{Node: node, Code: problem.CodeUnreachable, Err: err, Remedy: howto.Step("Check that the node is reachable over SSH")}
 	switch {
 	case errors.Is(err, ssh.ErrAuth) && !errors.Is(err, ssh.ErrHostKeyChanged): // a changed key is what the message reports
 		ne.Code = problem.CodeAuth
@@ -170,7 +170,7 @@ func dialErr(node string, err error) error {
 		ne.Code = problem.CodeHostKey
 	case errors.Is(err, ssh.ErrShellFailed):
 		ne.Err = view.UnreadableError{Err: err}
-		ne.Remedy = checkTheShell
+		ne.Remedy = howto.Say(checkTheShell)
 	}
 	if remedy, _ := howto.OfError(err); remedy != howto.None {
 		return ne.With(remedy)
@@ -228,9 +228,9 @@ func AllFacts(ctx context.Context, nodes map[string]node.Node, names, hosts []st
 
 // FactsError says why the facts of a node could not be read. The failure of a tool keeps its code and its remedy.
 func FactsError(name string, err error) error {
-	failure := &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: checkTheShell}
+	failure := &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: err, Remedy: howto.Say(checkTheShell)}
 	if cause, ok := errors.AsType[*problem.NodeError](err); ok {
-		failure = (&problem.NodeError{Node: name, Code: cause.Code, Err: view.UnreadableError{Err: cause.Err}}).With(cause.HowTo())
+		failure = (&problem.NodeError{Node: name, Code: cause.Code, Err: view.UnreadableError{Err: cause.Err}}).With(cause.Remedy)
 	}
 	if lost, ok := errors.AsType[*ssh.LostError](err); ok && errors.Is(lost, ssh.ErrShellFailed) {
 		failure.Err = view.UnreadableError{Err: fmt.Errorf("cannot read the node's state: %w", lost.Err)}

@@ -95,7 +95,7 @@ func (r *nodeReader) findMachine(ctx context.Context, target node.PlanNode, is i
 			return v, n
 		case !f.Knows(node.PartAddresses): // it may be the node, but nothing proves that
 			cause := f.Unread(node.PartAddresses)[0]
-			unproven = (&problem.NodeError{Node: target.Name, Code: problem.CodeFacts, Err: fmt.Errorf("cannot verify the identity of the machine: %s", cause.Message)}).With(cause.HowTo())
+			unproven = (&problem.NodeError{Node: target.Name, Code: problem.CodeFacts, Err: fmt.Errorf("cannot verify the identity of the machine: %s", cause.Message)}).With(cause.Remedy)
 		}
 		others.AddMachine(n.Address(), f)
 		next.Addresses = r.untriedAddresses(next, n.Address())

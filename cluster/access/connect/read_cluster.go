@@ -152,7 +152,7 @@ func (r *nodeReader) checkCluster(conf *corosyncconf.File) error {
 		return nil
 	}
 	var ps problem.Problems
-	ps.Add(problem.CodeNoCluster, "", "Use -H HOST to specify a node in the intended cluster.",
+	ps.Add(problem.CodeNoCluster, "", howto.Step("Use -H HOST to specify a node in the intended cluster"),
 		"the nodes saved for cluster %s now belong to cluster %s, and node %s is not one of its members", r.Cluster, name, others[0])
 	return ps
 }
@@ -162,23 +162,23 @@ func notClustered(facts []*node.Facts) error {
 	create := howto.If("To create a new cluster, run", howto.Tool("create", "NAME", "NODE..."))
 	for _, op := range operation.Operations(facts) {
 		remedy := howto.Step("List the open operations, using the same -H option", howto.Tool("op", "list"))
-		ps.AddWith(problem.CodeUnfinished, "", remedy, "operation %s is still open: %s", op.ID, op.Command)
+		ps.Add(problem.CodeUnfinished, "", remedy, "operation %s is still open: %s", op.ID, op.Command)
 	}
 	for _, f := range facts {
 		switch {
 		case !f.Knows(node.PartConf):
 			ps = append(ps, f.Unread()...)
 		case f.Conf.Err != nil:
-			ps.Add(problem.CodeConfigInvalid, f.Node, "Fix the file, or use -H to connect to another member.", "%v", f.Conf.Err)
+			ps.Add(problem.CodeConfigInvalid, f.Node, howto.Step("Fix the file, or use -H to connect to another member"), "%v", f.Conf.Err)
 		case formerPeer(f) != "":
 			diagnose := howto.If("If the node was being separated from a cluster, diagnose that cluster through another node",
 				howto.Tool("-H", "NODE", "doctor"))
-			ps.AddWith(problem.CodeNoCluster, f.Node, howto.Join(create, diagnose),
+			ps.Add(problem.CodeNoCluster, f.Node, howto.Join(create, diagnose),
 				"not in a cluster, but /etc/pve contains a directory for node %s", formerPeer(f))
 		case f.Conf.Exists:
-			ps.AddWith(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s is the distribution's default file", node.ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s is the distribution's default file", node.ConfPath)
 		default:
-			ps.AddWith(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s does not exist", node.ConfPath)
+			ps.Add(problem.CodeNoCluster, f.Node, create, "not in a cluster: %s does not exist", node.ConfPath)
 		}
 	}
 	return ps

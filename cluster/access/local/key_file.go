@@ -20,7 +20,7 @@ func NewKey(size int) ([]byte, error) {
 	if size < node.MinKeySize || size > node.MaxKeySize {
 		var ps problem.Problems
 		ps.Add(problem.CodeBadOption, "",
-			fmt.Sprintf("Specify a size from %d to %d bytes. The default is %d.", node.MinKeySize, node.MaxKeySize, node.KeySize),
+			howto.Say(fmt.Sprintf("Specify a size from %d to %d bytes. The default is %d.", node.MinKeySize, node.MaxKeySize, node.KeySize)),
 			"corosync does not support a key size of %d bytes", size)
 		return nil, ps
 	}
@@ -36,7 +36,7 @@ func NewKey(size int) ([]byte, error) {
 func CheckKeyFile(path string, force bool) error {
 	var ps problem.Problems
 	if _, err := os.Stat("/run/corosync.pid"); err == nil && filepath.Clean(path) == node.KeyPath && IsMember(node.ConfPath) {
-		ps.AddWith(problem.CodeKeyExists, "", howto.Step("Replace the key on all nodes instead", howto.Tool("key", "rotate")),
+		ps.Add(problem.CodeKeyExists, "", howto.Step("Replace the key on all nodes instead", howto.Tool("key", "rotate")),
 			"%s is in use by corosync; replacing it would disconnect this node at the next reload", path)
 		return ps
 	}
@@ -45,7 +45,7 @@ func CheckKeyFile(path string, force bool) error {
 	}
 	remedy := howto.Join(howto.Step("Use --force to overwrite it. The old key will be kept as "+path+".bak"),
 		howto.If("To change the key of a running cluster, run", howto.Tool("key", "rotate")))
-	ps.AddWith(problem.CodeKeyExists, "", remedy, "%s already exists", path)
+	ps.Add(problem.CodeKeyExists, "", remedy, "%s already exists", path)
 	return ps
 }
 
@@ -55,7 +55,7 @@ func WriteKey(path string, key []byte) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".authkey-*") // mode 0600
 	if errors.Is(err, fs.ErrNotExist) {
 		remedy := howto.Step("Create the directory on this machine", howto.Local(ssh.Quote("mkdir", "-p", filepath.Dir(path))))
-		return problem.Problems{problem.NewWith(problem.Error, problem.CodeFailed, "", remedy,
+		return problem.Problems{problem.New(problem.Error, problem.CodeFailed, "", remedy,
 			"cannot write the key: directory %s does not exist", filepath.Dir(path))}
 	}
 	if err != nil {

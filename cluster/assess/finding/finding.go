@@ -26,7 +26,7 @@ type Finding struct {
 
 // Of returns the finding of a check that planners use too, and that therefore reports a problem.
 func Of(p problem.Problem) Finding {
-	f := Finding{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, Remedy: p.HowTo()}
+	f := Finding{Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, Remedy: p.Remedy}
 	if p.Node != "" {
 		f.Nodes = []string{p.Node}
 	}
@@ -46,7 +46,7 @@ func OfAll(ps problem.Problems) []Finding {
 func AsProblems(all []Finding) problem.Problems {
 	ps := problem.Problems{}
 	for _, f := range all {
-		ps = append(ps, problem.NewWith(f.Severity, f.Code, f.Node, f.Remedy, "%s", f.Message))
+		ps = append(ps, problem.New(f.Severity, f.Code, f.Node, f.Remedy, "%s", f.Message))
 	}
 	return ps
 }

@@ -66,10 +66,10 @@ func (c *Check) findArbiter(ps *problem.Problems) {
 			howto.Step(fmt.Sprintf("Make sure that corosync-qnetd is running on %s and that TCP port %d is open", c.device.Host,
 				c.device.Port)),
 			howto.Step("Then check the quorum device", howto.Tool("qdevice", "status")))
-		ps.AddWith(problem.CodePort, g.Node, remedy, "quorum device: cannot connect %s on TCP port %d", g.Where, c.device.Port)
+		ps.Add(problem.CodePort, g.Node, remedy, "quorum device: cannot connect %s on TCP port %d", g.Where, c.device.Port)
 	}
 	for _, g := range node.GroupTroubles(slow) {
-		ps.Warn(problem.CodeLatency, g.Node, "Use an arbiter that is closer to the cluster.",
+		ps.Warn(problem.CodeLatency, g.Node, howto.Step("Use an arbiter that is closer to the cluster"),
 			"quorum device: round-trip time is %s %s, which delays the cluster whenever a node joins or leaves", g.ValueRange("ms"),
 			g.Where)
 	}

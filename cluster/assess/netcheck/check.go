@@ -102,17 +102,18 @@ type checkLink struct {
 func (s Spec) Check() problem.Problems {
 	var ps problem.Problems
 	if len(s.Nodes) == 0 && (len(s.Links) > 0 || s.Transport != "") {
-		ps.Add(problem.CodeBadOption, "", "Specify the nodes to check, or omit these flags to check the existing cluster.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify the nodes to check, or omit these flags to check the existing cluster"),
 			"--link and --transport only apply to nodes that are not yet in a cluster")
 	}
 	switch {
 	case s.Quick && s.Duration != 0:
-		ps.Add(problem.CodeBadOption, "", "Use only one of the two flags.", "--quick and --duration are mutually exclusive")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use only one of the two flags"), "--quick and --duration are mutually exclusive")
 	case s.Duration != 0 && s.Duration < time.Second:
-		ps.Add(problem.CodeBadOption, "", "Specify at least one second, for example 10m.", "--duration %s is too short", s.Duration)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify at least one second, for example 10m"),
+			"--duration %s is too short", s.Duration)
 	}
 	if !slices.Contains([]string{"", "knet", "udpu", "udp"}, s.Transport) {
-		ps.Add(problem.CodeBadOption, "", "Use knet, udpu or udp.", "--transport %s: unknown transport", s.Transport)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use knet, udpu or udp"), "--transport %s: unknown transport", s.Transport)
 	}
 	return ps
 }
@@ -167,7 +168,8 @@ func OfCluster(s Spec, v *view.View) *Check {
 			switch {
 			case node.SameLabel(n.Facts.Hostname, n.Conf.Name), v.NamesAreAliases(): // corosync needs no more than an equal first label
 			case view.IsActive(&n) && n.Facts.PVE == nil: // it may have been added with name=
-				c.found.Warn(problem.CodeHostname, n.Name, "", "the node name does not match the machine's host name %s", n.Facts.Hostname)
+				c.found.Warn(problem.CodeHostname, n.Name, howto.None,
+					"the node name does not match the machine's host name %s", n.Facts.Hostname)
 			default:
 				machine.RefuseOtherName(&c.found, n.Facts, n.Conf.Name)
 			}
@@ -237,13 +239,13 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 					remedy := howto.Join(howto.Step("Configure that address on the node"),
 						howto.Or(fmt.Sprintf("Alternatively, change the link address (the node has %s)", machine.UsableAddresses(f)),
 							howto.Tool("link", "set", strconv.Itoa(number), "--address", f.Node+"=ADDR")))
-					c.found.AddWith(problem.CodeAddress, f.Node, remedy,
+					c.found.Add(problem.CodeAddress, f.Node, remedy,
 						"link %d: the node does not have the address %s%s", number, a, machine.WhoHasAddress(a, f, all))
 				}
 				continue
 			}
 			if other := machine.WhoHasAddress(a, f, all); other != "" {
-				c.found.Add(problem.CodeAddress, f.Node, "Assign a unique address to each node.",
+				c.found.Add(problem.CodeAddress, f.Node, howto.Step("Assign a unique address to each node"),
 					"link %d: duplicate address: this node also has %s%s", number, a, other)
 			}
 			l.addrs[f.Node] = a

@@ -43,10 +43,10 @@ func (c *Check) Result() *Result {
 		}
 		s.Boot.Warn(&ps, c.machine(name), rings...)
 		for _, f := range s.inFile {
-			ps.Warn(problem.CodeInterfaces, name, f.Remedy, "%s: %s", node.InterfacesPath, f.Message)
+			ps.Warn(problem.CodeInterfaces, name, howto.Say(f.Remedy), "%s: %s", node.InterfacesPath, f.Message)
 		}
 		if s.availableKB > 0 && s.availableKB < leastMemoryKB {
-			ps.Warn(problem.CodeMemory, name, "Add memory to the node, or reduce its workload.",
+			ps.Warn(problem.CodeMemory, name, howto.Step("Add memory to the node, or reduce its workload"),
 				"only %d MiB of memory is available, but corosync may need %d MiB", s.availableKB>>10, leastMemoryKB>>10)
 		}
 	}
@@ -100,8 +100,9 @@ func (c *Check) findNames(ps *problem.Problems) {
 			}
 			if len(loop) > 0 && !ps.HasCode(problem.CodeLoopback, name) {
 				ps.Warn(problem.CodeLoopback, name,
-					fmt.Sprintf("In /etc/hosts, map the name to one of the node's real addresses (it has %s).",
-						machine.UsableAddresses(c.facts[name])), "the node name resolves to the loopback address %s %s", loop[0], where)
+					howto.Say(fmt.Sprintf("In /etc/hosts, map the name to one of the node's real addresses (it has %s).",
+						machine.UsableAddresses(c.facts[name]))),
+					"the node name resolves to the loopback address %s %s", loop[0], where)
 			}
 			slices.Sort(other)
 			if text := strings.Join(other, ", "); text != "" || len(loop) == 0 {
@@ -111,7 +112,7 @@ func (c *Check) findNames(ps *problem.Problems) {
 				if a := netip.MustParseAddr(text); !node.HasAddress(c.facts[name], a) &&
 					!a.IsLinkLocalUnicast() && !ps.HasCode(problem.CodeAddress, name) {
 					report(problem.CodeAddress, name,
-						fmt.Sprintf("Correct the entry in /etc/hosts or DNS. The node has %s.", machine.UsableAddresses(c.facts[name])),
+						howto.Step("Correct the entry in /etc/hosts or DNS. The node has "+machine.UsableAddresses(c.facts[name])),
 						"the node name resolves to %s %s, but the node does not have this address%s", a, where,
 						machine.WhoHasAddress(a, c.facts[name], c.allFacts()))
 				}
@@ -126,7 +127,7 @@ func (c *Check) findNames(ps *problem.Problems) {
 				}
 				texts = append(texts, text+" on "+who)
 			}
-			report(problem.CodeResolve, name, "Use the same /etc/hosts entries on all nodes.",
+			report(problem.CodeResolve, name, howto.Step("Use the same /etc/hosts entries on all nodes"),
 				"the node name does not resolve consistently: %s", problem.AndList(texts))
 		}
 	}
@@ -167,7 +168,7 @@ func (c *Check) findLibraries(ps *problem.Problems) {
 			for _, version := range slices.Sorted(maps.Keys(have)) {
 				texts = append(texts, version+" on "+problem.AndList(have[version]))
 			}
-			ps.Warn(problem.CodeVersionMix, "", "Install the same version on all nodes.",
+			ps.Warn(problem.CodeVersionMix, "", howto.Step("Install the same version on all nodes"),
 				"%s versions differ: %s", lib, problem.AndList(texts))
 		}
 	}
@@ -185,11 +186,11 @@ func (c *Check) findDevices(ps *problem.Problems) {
 			continue
 		}
 		for _, err := range s.failedTools {
-			ps.Warn(problem.CodeNoAnswer, name, "Run the failed command on the node to find the cause.",
+			ps.Warn(problem.CodeNoAnswer, name, howto.Step("Run the failed command on the node to find the cause"),
 				"some checks could not be completed: %v", err)
 		}
 		for _, f := range s.bondFaults {
-			ps.Warn(problem.CodeBondDegraded, name, f.Remedy, "%s", f.Message)
+			ps.Warn(problem.CodeBondDegraded, name, howto.Say(f.Remedy), "%s", f.Message)
 		}
 		nics := map[int][]string{} // by link
 		for _, l := range c.links {
@@ -205,7 +206,7 @@ func (c *Check) findDevices(ps *problem.Problems) {
 						continue
 					}
 				}
-				ps.Warn(problem.CodeBond, name, BondRemedy,
+				ps.Warn(problem.CodeBond, name, howto.Say(BondRemedy),
 					"link %d uses bond %s in %s mode, which is not recommended for corosync", l.number, part, mode)
 			}
 			c.findSharing(ps, name, s, l.number, dev)
@@ -220,14 +221,14 @@ func (c *Check) findDevices(ps *problem.Problems) {
 func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev string) {
 	a := l.addrs[name]
 	if s.temporary[a] {
-		ps.AddWith(problem.CodeAddress, name,
+		ps.Add(problem.CodeAddress, name,
 			howto.Join(howto.Step("Use a stable address for the link"),
 				howto.Or("Alternatively, disable temporary addresses on the node",
 					howto.Shell("sysctl net.ipv6.conf."+dev+".use_tempaddr=0"))),
 			"link %d: %s is a temporary IPv6 address that changes every day", l.number, a)
 	}
 	if boot := s.atBoot[a]; boot != "" && boot != dev {
-		ps.Warn(problem.CodeAddress, name, "Correct the interface name in /etc/network/interfaces.",
+		ps.Warn(problem.CodeAddress, name, howto.Step("Correct the interface name in /etc/network/interfaces"),
 			"link %d: %s is currently on %s, but /etc/network/interfaces will assign it to %s at the next boot", l.number, a, dev, boot)
 	}
 }
@@ -243,17 +244,19 @@ func (c *Check) findSharing(ps *problem.Problems, name string, s *Survey, link i
 		}
 	}
 	if len(guests) > 0 {
-		ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries guest traffic (%s)", link, dev, text.ShortList(guests))
+		ps.Warn(problem.CodeShared, name, howto.Say(remedy),
+			"link %d: %s also carries guest traffic (%s)", link, dev, text.ShortList(guests))
 	}
 	for _, a := range slices.SortedFunc(maps.Keys(s.on), netip.Addr.Compare) {
 		if other := s.on[a]; !s.sharesHardware(dev, other) {
 			continue
 		}
 		if s.Storage[a] {
-			ps.Warn(problem.CodeShared, name, remedy, "link %d: %s also carries storage traffic (connections from %s)", link, dev, a)
+			ps.Warn(problem.CodeShared, name, howto.Say(remedy),
+				"link %d: %s also carries storage traffic (connections from %s)", link, dev, a)
 		}
 		if s.Migration.IsValid() && s.Migration.Contains(a) {
-			ps.Warn(problem.CodeShared, name, remedy,
+			ps.Warn(problem.CodeShared, name, howto.Say(remedy),
 				"link %d: %s also carries migration traffic (network %s)", link, dev, s.Migration.Masked())
 		}
 	}
@@ -284,11 +287,11 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 				fix = f.OpeningFor(from, to, s.on[l.addrs[g.Node]]).HowTo()
 			}
 		}
-		ps.AddWith(problem.CodePort, g.Node, fix, "%s", text)
+		ps.Add(problem.CodePort, g.Node, fix, "%s", text)
 	}
 	say := func(severity problem.Severity, code problem.Code, remedy howto.Remedy, format string, ts []node.Trouble, unit string) {
 		for _, g := range node.GroupTroubles(ts) {
-			*ps = append(*ps, problem.NewWith(severity, code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
+			*ps = append(*ps, problem.New(severity, code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
 		}
 	}
 	say(problem.Error, problem.CodeUnmeasured, howto.Step("Allow UDP ports 5405 to 5412, or run the check while corosync is stopped"),
@@ -318,9 +321,9 @@ func (c *Check) findFirewalls(ps *problem.Problems, l checkLink) {
 	for _, name := range c.names {
 		for _, b := range c.blockingFilters(l, name) {
 			opening := b.Filter.OpeningFor(from, to, c.surveys[name].on[l.addrs[name]])
-			found := problem.NewWith(problem.Error, problem.CodeFirewall, name, opening.HowTo(),
+			found := problem.New(problem.Error, problem.CodeFirewall, name, opening.HowTo(),
 				"link %d: %s (%s)", l.number, b.Describe(l.port), b.Filter.RuleText())
-			if !slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Node == name && p.Remedy == found.Remedy }) {
+			if !slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Node == name && p.Remedy.String() == found.Remedy.String() }) {
 				*ps = append(*ps, found)
 			}
 		}
@@ -456,7 +459,7 @@ func FindMTUs(ps *problem.Problems, severity problem.Severity, network string, m
 	for _, mtu := range sizes {
 		for _, name := range mtus[mtu] {
 			if mtu != usual {
-				*ps = append(*ps, problem.New(severity, problem.CodeMTU, name, "Set the same MTU on all interfaces in this network.",
+				*ps = append(*ps, problem.New(severity, problem.CodeMTU, name, howto.Step("Set the same MTU on all interfaces in this network"),
 					"%s: the MTU is %d on this node, but %d on %s", network, mtu, usual, problem.AndList(mtus[usual])))
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node/probe"
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -59,7 +60,7 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 			defer mu.Unlock()
 			if err != nil {
 				c.found.Add(problem.CodeUnmeasured, name,
-					"Check that the node's login shell works and that its disk is not full or failing.",
+					howto.Step("Check that the node's login shell works and that its disk is not full or failing"),
 					"cannot check interfaces, libraries and memory: %v", err)
 				return
 			}
@@ -200,13 +201,13 @@ func (m *measurement) checkReport(r probe.Report, orders probe.Run) error {
 // judgeReports makes paths of the reports. A missing report becomes a finding.
 func (m *measurement) judgeReports() {
 	for _, name := range slices.Sorted(maps.Keys(m.failed)) {
-		m.found.Add(problem.CodeUnmeasured, name, "Fix the error, or test the network manually with ping and omping.",
+		m.found.Add(problem.CodeUnmeasured, name, howto.Step("Fix the error, or test the network manually with ping and omping"),
 			"failed to test the network: %v", m.failed[name])
 	}
 	for _, name := range m.measured {
 		for _, l := range m.links {
 			if b := m.bound[name][l.number]; b.Err != "" {
-				m.found.Add(problem.CodeUnmeasured, name, "Check the node's network interfaces.",
+				m.found.Add(problem.CodeUnmeasured, name, howto.Step("Check the node's network interfaces"),
 					"failed to test link %d: %s", l.number, b.Err)
 			}
 		}

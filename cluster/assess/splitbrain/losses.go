@@ -61,7 +61,8 @@ func (c *planCheck) warnOfLosses() {
 	}
 
 	if c.stopsLastQuorum() {
-		c.found.Warn(problem.CodeQuorum, "", "", "no node will have quorum afterwards, because corosync stops on the last ones that have it")
+		c.found.Warn(problem.CodeQuorum, "", howto.None,
+			"no node will have quorum afterwards, because corosync stops on the last ones that have it")
 	}
 
 	hadQuorum := func(w quorumcheck.Witness) bool { return c.model.State.HasQuorum(c.model.IDsOf(w.Nodes)) }
@@ -93,6 +94,6 @@ func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string) {
 	if w.IsBrief {
 		remedy, duration = howto.None, " for a moment"
 	}
-	c.found.WarnWith(problem.CodeQuorum, "", remedy, "%s%s may lose quorum%s (%d of %d votes, %d required) in this step: %s",
+	c.found.Warn(problem.CodeQuorum, "", remedy, "%s%s may lose quorum%s (%d of %d votes, %d required) in this step: %s",
 		condition, problem.NamesOrCount(w.Nodes), duration, w.Tally.Votes, w.Tally.Expected, w.Tally.Quorum, step)
 }

@@ -50,7 +50,7 @@ func WarnOfRepair(v *view.View, p *node.Plan, rollback []node.Act) {
 	reloads := func(act node.Act) bool { return op.Means(op.SpreadsConf, act.Ops...) }
 	changesConf := view.PlannedConf(p) != nil || slices.ContainsFunc(slices.Concat(view.StepActs(p), rollback), reloads)
 	if v.QuorumState() == view.SplitBrain && changesConf {
-		p.Notes.Warn(problem.CodeQuorum, "", "To choose which partition keeps running, stop the others first.",
+		p.Notes.Warn(problem.CodeQuorum, "", howto.Step("To choose which partition keeps running, stop the others first"),
 			"a partition that has quorum only because of lowered expected votes will lose it when corosync loads the new file")
 	}
 }
@@ -71,12 +71,12 @@ func (c *planCheck) refuse(w quorumcheck.Witness) {
 		remedy := howto.Join(
 			howto.Step("Power off "+problem.NamesOrCount(silent)+", or stop corosync there"),
 			howto.Or("Alternatively, find out why corosync is not responding", howto.Tool("doctor")))
-		c.found.AddWith(problem.CodeSecondQuorum, "", remedy,
+		c.found.Add(problem.CodeSecondQuorum, "", remedy,
 			"this command could cause a split brain: corosync is running on %s, and may have quorum there", problem.NamesOrCount(silent))
 	case w.Assumes&quorumcheck.StartsApart != 0:
 		c.refuseStart(w)
 	case op.HasEffect(c.plan.Steps[w.Act].Do.Ops, op.EndsCorosync):
-		c.found.AddWith(problem.CodeSecondQuorum, "",
+		c.found.Add(problem.CodeSecondQuorum, "",
 			howto.Step("Stop "+problem.NamesOrCount(w.Nodes)+" first", howto.Tool(append([]string{"stop"}, w.Nodes...)...)),
 			"this stop could cause a split brain: %s would be left alone with lowered expected votes", text.PlusList(w.Nodes))
 	default:
@@ -91,13 +91,13 @@ func (c *planCheck) refuseStart(w quorumcheck.Witness) {
 	}
 	outside := lists.Without(slices.Concat(w.Nodes, w.Others), slices.Concat(main, w.Starting))
 	if len(outside) == 0 { // start would take them in turn, so this is an add or an open operation
-		c.found.AddWith(problem.CodeSecondQuorum, "", c.howToStartInTurn(w.Starting),
+		c.found.Add(problem.CodeSecondQuorum, "", c.howToStartInTurn(w.Starting),
 			"starting %s together could cause a split brain: they have enough votes for quorum without %s",
 			problem.NamesOrCount(w.Starting), problem.NamesOrCount(main))
 		return
 	}
 
-	c.found.AddWith(problem.CodeSecondQuorum, "",
+	c.found.Add(problem.CodeSecondQuorum, "",
 		howto.Join(
 			howto.Step("Reconnect "+problem.NamesOrCount(outside)+" first"),
 			howto.Step("To find the cause, run", howto.Tool("doctor")),
@@ -159,7 +159,7 @@ func (c *planCheck) warnOfLoneBoot(isFencingForecast bool) {
 
 	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped, view.Unreadable, view.Unreachable), mayBoot))
 	if len(lone) > 0 {
-		c.found.WarnWith(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
+		c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
 			"if %s boots while the cluster network is down, it has quorum by itself, which causes a split brain", problem.OrList(lone))
 	}
 }
@@ -196,7 +196,7 @@ func (c *planCheck) warnOfOlderSurvivor() {
 		}
 	}
 	if len(staying) == 1 && staying[0].Facts.SeenState().Version < newest {
-		c.found.Warn(problem.CodeQuorum, staying[0].Name, "Do not repair the network until this command has finished.",
+		c.found.Warn(problem.CodeQuorum, staying[0].Name, howto.Step("Do not repair the network until this command has finished"),
 			"corosync has a lower config_version than the other partition, and may exit if the two meet")
 	}
 }
@@ -227,7 +227,7 @@ func (c *planCheck) warnOfUnreadNodes() {
 // warnOfUnmodelled warns if a plan changes votes or membership under settings that the checker does not take into account.
 func (c *planCheck) warnOfUnmodelled() {
 	if keys := c.model.Unmodelled(); len(keys) > 0 && slices.ContainsFunc(view.StepActs(c.plan), quorumcheck.ChangesVotes) && !c.plan.StopsAll() {
-		c.found.WarnWith(problem.CodeQuorum, "", howto.If("Afterwards, check the votes", howto.Tool("status")),
+		c.found.Warn(problem.CodeQuorum, "", howto.If("Afterwards, check the votes", howto.Tool("status")),
 			"cannot predict the effect on quorum, because clusterctl does not take %s into account", problem.AndList(keys))
 	}
 }

@@ -39,7 +39,7 @@ func Find(v *view.View) problem.Problems {
 		howto.Step("Then repair the network, and check the data before you start those nodes again"))
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeSplitBrain, "", howto.Join(remedy...), "split brain: %s each have quorum", problem.AndList(names))
+	ps.Add(problem.CodeSplitBrain, "", howto.Join(remedy...), "split brain: %s each have quorum", problem.AndList(names))
 	return ps
 }
 

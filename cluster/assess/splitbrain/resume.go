@@ -52,7 +52,7 @@ func CheckReturnedNodes(v *view.View, left *node.Plan, id string) problem.Proble
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeSecondQuorum, "",
+	ps.Add(problem.CodeSecondQuorum, "",
 		howto.Join(howto.Step("Roll back the operation instead", howto.Tool("op", "undo", id)),
 			howto.Or("Alternatively, power those nodes off, and run this command again")),
 		"lowering the expected votes now could cause a split brain: the plan assumes that corosync is not running on %s",
@@ -76,7 +76,7 @@ func CheckStillAbsent(unread []string, now []*node.Facts) error {
 	var ps problem.Problems
 	for _, f := range now {
 		if slices.Contains(unread, f.Node) && !quorumcheck.IsStopped(f) && f.Runtime != nil && f.Runtime.Err == nil {
-			ps.Add(problem.CodeSecondQuorum, f.Node, "Run the command again.",
+			ps.Add(problem.CodeSecondQuorum, f.Node, howto.Step("Run the command again"),
 				"the node has returned since the plan was made, so the plan could cause a split brain")
 		}
 	}

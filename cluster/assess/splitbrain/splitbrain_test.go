@@ -104,7 +104,7 @@ func wantFirst(t *testing.T, err error, code problem.Code) []string {
 	if len(ps) == 0 || ps[0].Code != code {
 		t.Fatalf("want %s first, got: %v", code, err)
 	}
-	return ps[0].HowTo().Lines()
+	return ps[0].Remedy.Lines()
 }
 
 func TestExpectedIsRefusedBesideAQuoratePartition(t *testing.T) {
@@ -349,7 +349,7 @@ func TestTheReportShowsWhatRunsOnEachSide(t *testing.T) {
 		}
 
 		work := map[string][]string{} // by the command that stops it
-		for _, item := range splitbrain.Find(v)[0].HowTo().Items() {
+		for _, item := range splitbrain.Find(v)[0].Remedy.Items() {
 			for _, r := range resources {
 				if len(item.Lines()) > 0 && strings.Contains(item.Sentence, " "+r.ID+".") {
 					work[item.Lines()[0]] = append(work[item.Lines()[0]], r.ID)
@@ -397,7 +397,7 @@ func TestTheReportCallsNoUnreadNodeIdle(t *testing.T) {
 				v := s.view(t)
 				tt.change(v)
 
-				items := splitbrain.Find(v)[0].HowTo().Items()
+				items := splitbrain.Find(v)[0].Remedy.Items()
 				side := items[slices.IndexFunc(items, func(item howto.Item) bool { return strings.Contains(item.Sentence, "n1+n2") })]
 				_, work, _ := strings.Cut(side.Sentence, "n1+n2")
 				for _, word := range tt.work {

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
 )
 
@@ -58,10 +59,10 @@ func Values(v *view.View, path *corosyncconf.KeyPath) (*ConfValues, error) {
 			continue
 		}
 		if !slices.Equal(valuesOf(has), valuesOf(settings)) {
-			all.Differences.Warn(problem.CodeConfigDrift, c.Node, "", "corosync.conf on this node has %s", valuesText(has))
+			all.Differences.Warn(problem.CodeConfigDrift, c.Node, howto.None, "corosync.conf on this node has %s", valuesText(has))
 		}
 		if !slices.Equal(valuesOf(runs), valuesOf(has)) && !hasOtherFormAtRuntime(*path) {
-			all.Differences.Warn(problem.CodeConfigPending, c.Node, "", "corosync is running with %s", valuesText(runs))
+			all.Differences.Warn(problem.CodeConfigPending, c.Node, howto.None, "corosync is running with %s", valuesText(runs))
 		}
 	}
 	return all, nil

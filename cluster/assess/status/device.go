@@ -107,7 +107,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		state := DeviceOnNode(v, n, seen[n.Name], arbiter)
 		s.Nodes = append(s.Nodes, state)
 		if m := seen[n.Name]; m != nil && m.ToolErr != nil && (state.State == "unknown" || state.Certificate == "unknown") {
-			s.Problems.Warn(problem.CodeNoAnswer, n.Name, "Install or repair the tool that failed.",
+			s.Problems.Warn(problem.CodeNoAnswer, n.Name, howto.Step("Install or repair the tool that failed"),
 				"cannot query the quorum device: %v", m.ToolErr)
 		}
 		if view.IsActive(n) && !state.Voting {
@@ -227,10 +227,10 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	host, repair := conf.Host, RepairDeviceRemedy(v, arbiter)
 	const silent = "the quorum device is not voting: "
 	silently := func(remedy howto.Remedy, format string, args ...any) problem.Problem {
-		return problem.NewWith(problem.Error, problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
+		return problem.New(problem.Error, problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
 	}
 	untrusted := func(remedy howto.Remedy, format string, args ...any) problem.Problem {
-		return problem.NewWith(problem.Error, problem.CodeCertificate, n.Name, remedy, silent+format, args...)
+		return problem.New(problem.Error, problem.CodeCertificate, n.Name, remedy, silent+format, args...)
 	}
 	usesTLS := conf.TLS != "off"
 	failsHandshake := usesTLS && m != nil && m.Reached && d.State != "stopped" && d.State != "connected"
@@ -246,7 +246,7 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 			host, describeAuthority(arbiter.Authority), describeAuthority(m.Authority))
 	case failsHandshake && arbiterErr != nil:
 		login := view.NodeProblem(host, arbiterErr)
-		remedy := howto.Join(howto.Step("Fix the SSH login to "+host+" first"), login.HowTo(),
+		remedy := howto.Join(howto.Step("Fix the SSH login to "+host+" first"), login.Remedy,
 			howto.Step("Then repair the quorum device setup", RepairDeviceCommand(v, arbiter)))
 		return untrusted(remedy,
 			"the node reaches corosync-qnetd but cannot establish a session; %s may have been reinstalled with a new certificate authority "+
@@ -266,7 +266,7 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 			"corosync-qdevice is not running")
 	case d.State == "connected" && arbiter != nil && len(StrangersAt(v, arbiter)) > 0:
 		stranger := StrangersAt(v, arbiter)[0]
-		return silently(stranger.HowTo(), "%s", stranger.Message)
+		return silently(stranger.Remedy, "%s", stranger.Message)
 	case d.State == "connected":
 		return silently(howto.Step("Check that all nodes have the same corosync.conf", howto.Tool("status")),
 			"either %s has not decided yet, or it gave the vote to another partition", host)
@@ -286,7 +286,7 @@ func StrangersAt(v *view.View, arbiter *node.Arbiter) problem.Problems {
 			remedy := howto.Join(howto.Step("Find out which machine has the address "+clients[id].Address),
 				howto.If("If it was removed from this cluster, stop and disable its cluster services",
 					howto.Manual("systemctl disable --now corosync-qdevice corosync")))
-			ps.AddWith(problem.CodeDeviceSilent, "", remedy,
+			ps.Add(problem.CodeDeviceSilent, "", remedy,
 				"a machine that is not in the nodelist (node id %d at %s) is connected to the arbiter as a member "+
 					"and can block the quorum device",
 				id, clients[id].Address)

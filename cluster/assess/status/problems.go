@@ -60,14 +60,14 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 	case len(parts) == 0 && v.HasUnreadableNode(): // diagnoseNode names the nodes that did not answer
 	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
-		ps.AddWith(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
+		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
 	case len(parts) == 0 && !v.HaveOneFile():
-		ps.AddWith(problem.CodeNotQuorate, "", v.WhoseFile(),
+		ps.Add(problem.CodeNotQuorate, "", v.WhoseFile(),
 			"corosync is not running on any reachable node, and corosync.conf differs between the nodes")
 	case len(parts) == 0:
-		ps.AddWith(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
+		ps.Add(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
 	case s.Quorum.Unknown:
-		ps.Add(problem.CodeNotQuorate, "", "Fix the errors on the other nodes first.",
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Fix the errors on the other nodes first"),
 			"the partition with %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
 	case !parts[0].IsQuorate():
 		q := s.Quorum
@@ -75,7 +75,7 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 		if q.TotalVotes >= q.Quorum && slices.Contains(q.Flags, "WaitForAll") {
 			message = fmt.Sprintf("no quorum: %d of %d votes present, but wait_for_all requires all nodes", q.TotalVotes, q.ExpectedVotes)
 		}
-		ps.AddWith(problem.CodeNotQuorate, "", notQuorateRemedy(v), "%s%s%s",
+		ps.Add(problem.CodeNotQuorate, "", notQuorateRemedy(v), "%s%s%s",
 			message, text.OrNothing("; missing: ", view.AbsentFrom(parts[0], v)), text.OrNothing("; ", v.ReadOnly()))
 	}
 }
@@ -89,7 +89,7 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if len(silent) > 0 {
-		ps.WarnWith(problem.CodeDeviceSilent, "", howto.Step("To find the cause, run", howto.Tool("qdevice", "status")),
+		ps.Warn(problem.CodeDeviceSilent, "", howto.Step("To find the cause, run", howto.Tool("qdevice", "status")),
 			"the quorum device is not voting on %s", problem.AndList(silent))
 	}
 }
@@ -112,7 +112,7 @@ func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.
 	if s.Quorum.QuoratePartitions > 1 {
 		remedy = howto.Join(howto.Step("End the split brain first"), remedy)
 	}
-	ps.AddWith(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
+	ps.Add(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
 }
 
 // diagnoseOperations finds operations that are running, and those that were interrupted.
@@ -121,14 +121,14 @@ func diagnoseOperations(ps *problem.Problems, v *view.View) {
 		user, host, started := op.By()
 		by := fmt.Sprintf("started by %s@%s at %s: %s", user, host, started.Format("2006-01-02T15:04:05Z"), op.Command)
 		if op.State == operation.StateRunning {
-			ps.WarnWith(problem.CodeRunning, "", op.HowTo(), "operation %s is in progress (%s)", op.ID, by)
+			ps.Warn(problem.CodeRunning, "", op.Remedy, "operation %s is in progress (%s)", op.ID, by)
 		} else if op.State == operation.StateDone {
-			ps.WarnWith(problem.CodeUnfinished, "", op.HowTo(),
+			ps.Warn(problem.CodeUnfinished, "", op.Remedy,
 				"operation %s completed, but is still marked as open on some nodes (%s)", op.ID, by)
 		} else if op.State != operation.StateBegun && op.Step == "" {
-			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s was interrupted (%s)", op.ID, by)
+			ps.Add(problem.CodeUnfinished, "", op.Remedy, "operation %s was interrupted (%s)", op.ID, by)
 		} else if op.State != operation.StateBegun {
-			ps.AddWith(problem.CodeUnfinished, "", op.HowTo(), "operation %s %s at step %s (%s)", op.ID, view.HowItStopped(op.Plan()), op.Step, by)
+			ps.Add(problem.CodeUnfinished, "", op.Remedy, "operation %s %s at step %s (%s)", op.ID, view.HowItStopped(op.Plan()), op.Step, by)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
 	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
-		ps.AddWith(problem.CodeNotInstalled, n.Name,
+		ps.Add(problem.CodeNotInstalled, n.Name,
 			howto.Step("Install corosync on the node", howto.Shell(machine.InstallHint(f.OS, "corosync"))),
 			"corosync is not installed")
 	case f.NoAnswer() != nil:
@@ -194,19 +194,19 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 			p.Message = withMembership(p.Message, true)
 		} else if len(view.Partitions(v)) > 0 {
 			p.Message = withMembership(p.Message, false)
-			p.SetHowTo(howto.Step("To find out why the node left the cluster, run", howto.Tool("doctor")))
+			p.SetRemedy(howto.Step("To find out why the node left the cluster, run", howto.Tool("doctor")))
 		}
 		*ps = append(*ps, p)
 	case s.Corosync == "inactive" && view.IsDetached(f):
-		ps.AddWith(problem.CodePmxcfs, n.Name, runDoctor(), "corosync is not running, and pmxcfs is running in local mode")
+		ps.Add(problem.CodePmxcfs, n.Name, runDoctor(), "corosync is not running, and pmxcfs is running in local mode")
 	case s.Corosync == "failed":
-		ps.AddWith(problem.CodeCorosync, n.Name,
+		ps.Add(problem.CodeCorosync, n.Name,
 			howto.Join(startAgain(v, n), howto.If("If corosync fails again, diagnose the failure", howto.Tool("doctor"))),
 			"the corosync service has failed")
 	case s.Corosync == "inactive":
-		ps.AddWith(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
+		ps.Add(problem.CodeInactive, n.Name, startAgain(v, n), "corosync is not running")
 	case f.Runtime == nil:
-		ps.AddWith(problem.CodeCorosync, n.Name,
+		ps.Add(problem.CodeCorosync, n.Name,
 			howto.Step("Wait a few seconds. If corosync is still starting, diagnose the problem", howto.Tool("doctor")),
 			"corosync is starting")
 	}
@@ -235,9 +235,9 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
 		}
 		if v.IsQuorate() && pve.HasUnmanagedGuestsOn(v, n.Name) {
-			p.SetHowTo(howto.Join(p.HowTo(), pve.HowToRecoverGuests(n.Name)))
+			p.SetRemedy(howto.Join(p.Remedy, pve.HowToRecoverGuests(n.Name)))
 		}
-		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf(remove, howto.Tool("delnode", "--offline", n.Name))))
+		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf(remove, howto.Tool("delnode", "--offline", n.Name))))
 	}
 	return p
 }
@@ -266,10 +266,10 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 		switch last := v.LastVersion(n.ID); {
 		case n.ID == 0 || n.Member || n.Reachable || last == 0 || last >= s.Cluster.ConfigVersion:
 		case v.LocksOut(last):
-			ps.WarnWith(problem.CodeOwed, n.Name, view.HowToLetInLater(n.Name),
+			ps.Warn(problem.CodeOwed, n.Name, view.HowToLetInLater(n.Name),
 				"the node missed a configuration change and is locked out, so it can boot without disturbing the cluster")
 		default:
-			ps.WarnWith(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
+			ps.Warn(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
 				"the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
 				last, s.Cluster.ConfigVersion, text.OrNothing("; ", v.OldFileDanger()))
 		}
@@ -277,14 +277,14 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 	for _, p := range parts {
 		for _, id := range p.IDs {
 			if names[id] == "" {
-				ps.Add(problem.CodeUnknownMember, "", "Stop corosync on that node, or add the node to corosync.conf.",
+				ps.Add(problem.CodeUnknownMember, "", howto.Step("Stop corosync on that node, or add the node to corosync.conf"),
 					"node id %d is a cluster member but is not listed in corosync.conf", id)
 			}
 		}
 	}
 	highest := parts[0].HighestExpected()
 	if q := s.Quorum; q.Quorate && q.ExpectedVotes < highest && !differByDeviceOnly(v, parts[0]) {
-		ps.WarnWith(problem.CodeExpected, "", runDoctor(),
+		ps.Warn(problem.CodeExpected, "", runDoctor(),
 			"the nodes disagree on the number of expected votes (%d and %d)", q.ExpectedVotes, highest)
 	}
 }
@@ -346,15 +346,15 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
 		remedy := sync.OnceValue(v.HowToSyncKey)
 		for _, name := range NamesWithOddKey(v) {
-			ps.AddWith(problem.CodeKeyDrift, name, remedy(), "the authkey does not match the key on the other nodes")
+			ps.Add(problem.CodeKeyDrift, name, remedy(), "the authkey does not match the key on the other nodes")
 		}
 	}
 	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
-		ps.WarnWith(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
 			"the authkey has not been rotated since %s left the cluster", problem.AndList(gone))
 	}
 	if exposed := view.NodesWithExposedKey(v); len(exposed) > 0 {
-		ps.WarnWith(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
 			"the authkey has not been rotated since it was readable by users other than root on %s", problem.AndList(exposed))
 	}
 	if risk, isAtRisk := v.ReloadRisk(); isAtRisk {
@@ -362,7 +362,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	} else if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].QuorumStatus()
 		if least, most := view.ExpectedRange(conf, q); q.Expected < least || q.Expected > most {
-			ps.Warn(problem.CodeExpected, "", "The next reload will restore the value from corosync.conf.",
+			ps.Warn(problem.CodeExpected, "", howto.Step("The next reload will restore the value from corosync.conf"),
 				"corosync currently expects %s, but corosync.conf specifies %d", problem.CountOf(q.Expected, "vote"), conf.ExpectedVotes())
 		}
 	}
@@ -382,11 +382,11 @@ func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 		if !n.Facts.Units[pve.LrmUnit].Enabled || !n.Facts.Units[pve.CrmUnit].Enabled {
 			remedy = howto.Step("Enable and start the HA services", view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm"))
 		}
-		ps.WarnWith(problem.CodeHAOff, n.Name, remedy, "the HA services are not running, so HA is not monitoring the guests on this node")
+		ps.Warn(problem.CodeHAOff, n.Name, remedy, "the HA services are not running, so HA is not monitoring the guests on this node")
 	case !p.Writable && n.Facts.Runtime.Err == nil && n.Facts.Runtime.Quorum.Quorate:
 		remedy := howto.Step("Wait a few seconds. If the problem persists, restart pmxcfs",
 			view.CommandOnNode(n, "systemctl restart pve-cluster"))
-		ps.AddWith(problem.CodePmxcfs, n.Name, remedy, "/etc/pve is read-only even though corosync has quorum")
+		ps.Add(problem.CodePmxcfs, n.Name, remedy, "/etc/pve is read-only even though corosync has quorum")
 	}
 }
 
@@ -405,11 +405,11 @@ func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
 		}
 	}
 	if len(running) > 1 {
-		ps.AddWith(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", v.SyncCommand()),
+		ps.Add(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", v.SyncCommand()),
 			"the nodes are running different configuration versions: %s", nodesByVersion(running))
 	}
 	if len(corosyncs) > 1 {
-		ps.Warn(problem.CodeVersionMix, "", "Install the same version of corosync on all nodes.",
+		ps.Warn(problem.CodeVersionMix, "", howto.Step("Install the same version of corosync on all nodes"),
 			"corosync versions differ: %s", nodesByVersion(corosyncs))
 	}
 }

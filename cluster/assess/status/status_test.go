@@ -138,7 +138,7 @@ func TestWithoutQuorumARemovalIsNotTheFirstStep(t *testing.T) {
 	}
 
 	ps := status.New(v).Problems
-	if len(ps) != 3 || !strings.Contains(ps[0].Remedy, "clusterctl doctor") || !strings.Contains(ps[1].Remedy, "that the cluster has quorum") {
+	if len(ps) != 3 || !strings.Contains(ps[0].Remedy.String(), "clusterctl doctor") || !strings.Contains(ps[1].Remedy.String(), "that the cluster has quorum") {
 		t.Errorf("got %v", ps)
 	}
 }
@@ -187,7 +187,7 @@ func TestStatusOfANodeThatWasRemoved(t *testing.T) {
 	v.Nodes[2].Conf = nil
 	ps := status.New(v).Problems
 	i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodePartition })
-	if i < 0 || !strings.HasPrefix(ps[i].Remedy, "Stop and disable corosync on the nodes that are not in the cluster's nodelist (n3)") {
+	if i < 0 || !strings.HasPrefix(ps[i].Remedy.String(), "Stop and disable corosync on the nodes that are not in the cluster's nodelist (n3)") {
 		t.Errorf("got %v", ps)
 	}
 }
@@ -205,7 +205,7 @@ func TestAMachineThatWasInstalledAnewIsNoPartition(t *testing.T) {
 			t.Errorf("corosync runs: %v: partitions %v, n3 %+v", runs, s.Partitions, s.Nodes[2])
 		}
 		if len(s.Problems) != 1 || s.Problems[0].Code != problem.CodeReinstalled ||
-			!strings.HasSuffix(s.Problems[0].Remedy, ":\n  clusterctl add n3") {
+			!strings.HasSuffix(s.Problems[0].Remedy.String(), ":\n  clusterctl add n3") {
 			t.Errorf("corosync runs: %v: status says %v", runs, s.Problems)
 		}
 		if causes := clustertest.Diagnose(v); len(causes) != 1 || causes[0].Command != "clusterctl add n3" {
@@ -227,7 +227,7 @@ func TestStatusWarnsOfANodeThatWouldBootWithAnOldFile(t *testing.T) {
 	ps := status.New(v).Problems
 	i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeOwed && p.Node == "n3" })
 	if i < 0 || !strings.Contains(ps[i].Message, "endangers the whole cluster") ||
-		!strings.Contains(ps[i].Remedy, "kernel parameter nocluster") {
+		!strings.Contains(ps[i].Remedy.String(), "kernel parameter nocluster") {
 		t.Errorf("got %v", ps)
 	}
 }

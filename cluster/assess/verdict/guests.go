@@ -77,7 +77,7 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 	for _, g := range guests {
 		switch {
 		case g.Effect == risk.Stuck:
-			j.Refusals.AddWith(problem.CodeHAGuest, g.From,
+			j.Refusals.Add(problem.CodeHAGuest, g.From,
 				howto.Join(howto.Step("Resolve the problem that prevents the migration"),
 					howto.Or("Alternatively, shut down the guest first by running this on the node",
 						howto.Shell("ha-manager set "+g.ID+" --state stopped"))),
@@ -85,7 +85,7 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 		case g.Effect != risk.ShutDown || j.stop.SparesMachine:
 			// The guest does not have to shut down.
 		case g.IsPaused && (j.stop.Drains() || g.IsRequested):
-			j.Refusals.Add(problem.CodeGuests, g.From, "Resume, hibernate or stop the guest first.",
+			j.Refusals.Add(problem.CodeGuests, g.From, howto.Step("Resume, hibernate or stop the guest first"),
 				"%s will not be migrated, and cannot be shut down because it is paused", g.ID)
 		case g.IsRequested:
 			// The admin has asked for this shutdown, so it is not an outage.
@@ -145,7 +145,7 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 			howto.If(fmt.Sprintf("To move the VM back, shut it down and migrate it offline by running this on %s", act.Nodes[0]),
 				howto.On(act.Nodes[0], fmt.Sprintf("qm shutdown %[1]s && qm migrate %[1]s %[2]s", vmid, move.To))),
 			howto.If(fmt.Sprintf("Then start the VM on %s", move.To), howto.On(move.To, "qm start "+vmid)))
-		ps.AddWith(problem.CodeGuests, act.Nodes[0], remedy, "%s will stay on this node: %s", move.Guest, reason)
+		ps.Add(problem.CodeGuests, act.Nodes[0], remedy, "%s will stay on this node: %s", move.Guest, reason)
 	}
 
 	if len(guests) == 0 {

@@ -36,7 +36,7 @@ func CheckOpenOperation(
 	}
 	if err != nil && !undoes {
 		refusal := problem.ProblemsOf(err)
-		refusal[0].SetHowTo(howto.Step("Roll back the operation instead", howto.Tool("op", "undo", o.ID)))
+		refusal[0].SetRemedy(howto.Step("Roll back the operation instead", howto.Tool("op", "undo", o.ID)))
 		return refusal
 	}
 
@@ -119,7 +119,7 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 			return slices.Contains(act.Nodes, n.Name) && op.Means(op.StartsUnit|op.OnlyIfItRan, act.OpsFor(n.Name)...)
 		}
 		if isAhead && slices.ContainsFunc(acts, starts) {
-			ps.Warn(problem.CodeQuorum, n.Name, "To avoid this, revert the edit first.",
+			ps.Warn(problem.CodeQuorum, n.Name, howto.Step("To avoid this, revert the edit first"),
 				"corosync.conf was edited and has a higher config_version; if the node starts with it, corosync may exit on %s", members[0].Name)
 			if pacemaker.Runs(members[0].Facts) {
 				ps.AddHarm(problem.CodeFence, []string{members[0].Name}, members[0].Name, howto.None,
@@ -142,7 +142,7 @@ func warnOfEarlyMembers(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 			return act.Conf != "" && err == nil && !view.HasNodeID(conf.Nodes, n.Conf.ID)
 		})
 		if unlisting >= 0 && len(stoppedBy([]*view.Node{n}, p, acts[:unlisting])) == 0 {
-			ps.Warn(problem.CodeQuorum, n.Name, "",
+			ps.Warn(problem.CodeQuorum, n.Name, howto.None,
 				"corosync was started after the operation was interrupted; the node will lose quorum during the rollback")
 		}
 	}
@@ -173,7 +173,7 @@ func reloadedBy(nodes []*view.Node, acts []node.Act) []*view.Node {
 // warnOfUnreadVotes warns if ending an open operation may take quorum from nodes whose votes the checker does not know.
 func warnOfUnreadVotes(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act, what string) {
 	warn := func(losers []*view.Node, format string, args ...any) {
-		warning := problem.New(problem.Warning, problem.CodeQuorum, "", "", format, args...)
+		warning := problem.New(problem.Warning, problem.CodeQuorum, "", howto.None, format, args...)
 		if serving := lists.Filter(losers, func(n *view.Node) bool { return mayBeServing(v, p, n) }); len(serving) > 0 {
 			warning = warning.AsHarm(view.NamesOf(serving)...)
 		}

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/poll"
 	"clusterctl/quorum"
@@ -135,7 +136,7 @@ func AskToStop(
 	}
 	for _, outage := range d.Outages {
 		if outage.isAccepted {
-			answer.Warnings.Warn(outage.Code, outage.Node, "", "%s (accepted)", outage.Message)
+			answer.Warnings.Warn(outage.Code, outage.Node, howto.None, "%s (accepted)", outage.Message)
 		}
 	}
 	return answer, nil

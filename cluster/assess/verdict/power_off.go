@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // askBeforePowerOff makes the executor ask Ceph again before it powers off machines with Ceph daemons.
@@ -34,7 +35,7 @@ func checkReachedBeforePowerOff(s node.Step, nodes map[string]node.Node) error {
 	var ps problem.Problems
 	for _, name := range s.Do.Nodes {
 		if nodes[name] == nil {
-			ps.Add(problem.CodeUnreachable, name, "Check that the node is running and accepts SSH connections.",
+			ps.Add(problem.CodeUnreachable, name, howto.Step("Check that the node is running and accepts SSH connections"),
 				"cannot check whether the node can be powered off safely: the connection was lost")
 		}
 	}

@@ -69,7 +69,7 @@ func withUndoFirst(err error) error {
 
 	isChange := func(c howto.Command) bool { return c.ToolArgs() != nil && !c.IsReadOnly() }
 	for i, p := range refusals {
-		steps := p.HowTo().Items()
+		steps := p.Remedy.Items()
 		at := slices.IndexFunc(steps, func(step howto.Item) bool { return slices.ContainsFunc(step.Commands(), isChange) })
 		if at < 0 {
 			continue
@@ -78,7 +78,7 @@ func withUndoFirst(err error) error {
 		undo := howto.Step("Before you change the cluster, roll back the paused operation", howto.Tool("op", "undo")).Items()[0]
 		undo.IsAlternative, undo.IsConditional = steps[at].IsAlternative, steps[at].IsConditional
 		steps[at].IsAlternative = false
-		refusals[i].SetHowTo(howto.Of(slices.Insert(steps, at, undo)...))
+		refusals[i].SetRemedy(howto.Of(slices.Insert(steps, at, undo)...))
 	}
 	return refusals
 }

@@ -16,7 +16,7 @@ import (
 func (j *judge) judgeRisks() {
 	j.addRisks(j.evidence.Resources.Risks)
 	for _, r := range slices.Concat(j.evidence.Resources.Flaws, j.evidence.Resources.Fragile) {
-		j.Warnings.WarnWith(r.Code, "", r.Remedy, "%s", r.Message)
+		j.Warnings.Warn(r.Code, "", r.Remedy, "%s", r.Message)
 	}
 }
 
@@ -27,7 +27,7 @@ func (j *judge) addRisks(risks []risk.Risk) {
 }
 
 func (j *judge) addRisk(name string, r risk.Risk) {
-	p := problem.NewWith(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), name, r.Remedy, "%s", r.Message)
+	p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), name, r.Remedy, "%s", r.Message)
 	j.addHarm(nil, p.AsHarm(r.Subject))
 	if !r.IsUnknown {
 		j.Outages[len(j.Outages)-1].failing = r.Resources
@@ -43,7 +43,7 @@ func acceptedAs(code problem.Code, subject string, p problem.Problem) problem.Pr
 // asRefusal returns a problem as an error. If it is a harm, its remedy ends with the words that accept it.
 func asRefusal(p problem.Problem) problem.Problem {
 	p.Severity = problem.Error
-	return p.With(risk.OfferAccept(p.HowTo(), p.Harm.Words()...))
+	return p.With(risk.OfferAccept(p.Remedy, p.Harm.Words()...))
 }
 
 // applyAccepted marks the outages that the admin has accepted. --force accepts the lack of a successor, and with it the
@@ -71,7 +71,7 @@ func warnOfLostReserve(ps *problem.Problems, v *view.View, votes node.QuorumRang
 
 	hadReserve := survivesNodeFailure(v, votes.Before, v.RunningMembers(nil))
 	if hadReserve && !survivesNodeFailure(v, votes.After, v.RunningMembers(s.Nodes)) {
-		ps.WarnWith(problem.CodeNotSurvived, "",
+		ps.Warn(problem.CodeNotSurvived, "",
 			howto.Step("Afterwards, run this to see how to restore fault tolerance", howto.Tool("whatif")),
 			"without %s, the cluster will no longer tolerate a node failure", problem.AndList(s.Nodes))
 	}

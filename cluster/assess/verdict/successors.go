@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/internal/howto"
 )
 
 // judgeSuccessors finds the promoted resources that would go down without a successor. During a rolling run it also refuses
@@ -48,7 +49,7 @@ func (j *judge) judgeMissingSuccessors() {
 			continue
 		}
 
-		p := problem.NewWith(problem.Error, problem.CodeNoSuccessor, "", r.Remedy,
+		p := problem.New(problem.Error, problem.CodeNoSuccessor, "", r.Remedy,
 			"%s cannot be promoted on any other node, so its latest data may be lost: %s", r.Resource, r.Reason)
 		if !j.evidence.IsDuringRun || j.mayLackSuccessor(r.Resource) {
 			j.addHarm([]string{r.Resource}, p.AsHarm(r.Resource))
@@ -72,7 +73,7 @@ func (j *judge) refuseLaggingSuccessors() {
 			continue
 		}
 
-		j.refuseForSuccessor(problem.NewWith(problem.Error, problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
+		j.refuseForSuccessor(problem.New(problem.Error, problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
 			"%s is not ready to be promoted on %s", c.Resource, c), c.Resource)
 		j.Awaited = append(j.Awaited, c)
 	}
@@ -86,7 +87,7 @@ func (j *judge) refuseForSuccessor(p problem.Problem, id string) {
 // delayForUnconfirmedSuccessors adds a delay for each successor whose promotion score cannot be trusted yet.
 func (j *judge) delayForUnconfirmedSuccessors() {
 	for _, c := range j.evidence.Resources.Unconfirmed {
-		j.Delays.Add(problem.CodeNoSuccessor, "", "Try again in "+c.UnconfirmedFor.String()+".",
+		j.Delays.Add(problem.CodeNoSuccessor, "", howto.Say("Try again in "+c.UnconfirmedFor.String()+"."),
 			"%s has only just started on %s, so its promotion score may be out of date", c.Resource, c.Node)
 	}
 }

@@ -164,7 +164,7 @@ func (j *judge) addProblems(ps problem.Problems) {
 
 // addOutage records that the named resources or guests stay down, which needs the admin's consent.
 func (j *judge) addOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
-	j.addHarm(names, problem.NewWith(problem.Error, code, name, remedy, format, args...).AsHarm(names...))
+	j.addHarm(names, problem.New(problem.Error, code, name, remedy, format, args...).AsHarm(names...))
 }
 
 func (j *judge) addHarm(names []string, p problem.Problem) {
@@ -174,7 +174,7 @@ func (j *judge) addHarm(names []string, p problem.Problem) {
 
 // addHarmlessOutage records an outage that the admin has asked for, or that takes no service down. Only --no-outage refuses it.
 func (j *judge) addHarmlessOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
-	j.Outages = append(j.Outages, Outage{Problem: problem.NewWith(problem.Error, code, name, remedy, format, args...), Names: names})
+	j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Error, code, name, remedy, format, args...), Names: names})
 }
 
 // judgeQuorum refuses a stop that costs the remaining nodes their quorum.
@@ -222,7 +222,7 @@ func (j *judge) judgeUnplaced() {
 
 	for _, n := range j.v.NodesIn(view.Unreadable) {
 		if slices.Contains(j.stop.Nodes, n.Name) {
-			j.addHarm(nil, problem.New(problem.Warning, problem.CodeQuorum, n.Name, "",
+			j.addHarm(nil, problem.New(problem.Warning, problem.CodeQuorum, n.Name, howto.None,
 				"the node may be in a partition that has quorum and would lose it: %s", view.WhyUnplaced(n)).AsHarm(n.Name))
 		}
 	}
@@ -233,10 +233,10 @@ func (j *judge) refuseQuorumLoss(running []*view.Node, loss string) {
 	remedy := cmp.Or(howToRegainDeviceVote(j.v, running), j.howToSpareOneOfTwo(running))
 
 	if j.stop.ComesBack() {
-		j.Refusals.AddWith(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()), "%s", j.describeRestartLoss(loss))
+		j.Refusals.Add(problem.CodeQuorum, running[0].Name, cmp.Or(remedy, j.howToRestart()), "%s", j.describeRestartLoss(loss))
 		return
 	}
-	j.Refusals.AddWith(problem.CodeQuorum, "", cmp.Or(remedy, j.howToStop(running)),
+	j.Refusals.Add(problem.CodeQuorum, "", cmp.Or(remedy, j.howToStop(running)),
 		"without %s, %s", problem.AndList(view.NamesOf(running)), loss)
 }
 
@@ -294,7 +294,7 @@ func (j *judge) judgeColdStart() {
 	remedy := howto.Join(howto.Step("Start all nodes together"),
 		howto.OrIf("If the offline nodes cannot be started, the only way to regain quorum is to lower the expected votes",
 			howto.Tool("expected", "VOTES")))
-	j.Warnings.WarnWith(problem.CodeQuorum, "", remedy,
+	j.Warnings.Warn(problem.CodeQuorum, "", remedy,
 		"once stopped, the cluster will not regain quorum without %s", problem.NamesOrCount(awaited))
 }
 
@@ -369,7 +369,7 @@ func (j *judge) judgeRejoining(n *view.Node) {
 	}
 
 	if j.stop.ComesBack() {
-		j.Refusals.AddWith(problem.CodeVersion, n.Name, remedy, message, own, theirs)
+		j.Refusals.Add(problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	} else {
 		j.addHarmlessOutage([]string{risk.OldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	}
@@ -405,7 +405,7 @@ func (j *judge) judgeDrain(n *view.Node) {
 	if p := j.v.PartitionOf(n); isDrainedByHA && (p == nil || !p.IsQuorate()) {
 		remedy := howto.Join(howto.Step("To find out how to restore quorum, run", howto.Tool("doctor")),
 			howto.OrIf("If the node has to go down now, shut it down with its guests", view.CommandOnNode(n, "systemctl poweroff")))
-		j.Refusals.AddWith(problem.CodeNotQuorate, n.Name, remedy,
+		j.Refusals.Add(problem.CodeNotQuorate, n.Name, remedy,
 			"HA cannot put the node in maintenance mode, because the node is not in a quorate partition")
 	}
 	j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, ha, n.Name, j.stop.Nodes) })
@@ -417,7 +417,7 @@ func (j *judge) judgeResources() {
 	j.Refusals = append(j.Refusals, forecast.Hangs...)
 
 	if forecast.Err != nil {
-		p := problem.NewWith(problem.Error, problem.CodeResource, "", howToRepairForecast,
+		p := problem.New(problem.Error, problem.CodeResource, "", howToRepairForecast,
 			"cannot predict where resources will move: %v", forecast.Err)
 		j.addHarm([]string{risk.UnknownResources}, acceptedAs(problem.CodeNotKnown, "resources", p))
 	}
@@ -450,7 +450,7 @@ func (j *judge) judgeResources() {
 		case r.IsLocked:
 			j.addOutage(names, problem.CodeResource, "", r.Remedy, "%s will not be moved: %s", r.Resource, r.Reason)
 		default:
-			p := problem.NewWith(problem.Error, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
+			p := problem.New(problem.Error, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
 			code := risk.Risk{Code: problem.CodeResource, IsFault: r.IsFault}.AcceptCode() // as whatif offers it
 			j.addHarm(names, acceptedAs(code, r.Resource, p))
 		}
@@ -462,13 +462,13 @@ var howToRepairForecast = howto.Step("Make sure that crm_simulate --live-check w
 // judgeMoves finds resources and guests that are moving right now.
 func (j *judge) judgeMoves() {
 	if moving := pve.ReadHA(j.v).Moving(); len(moving) > 0 {
-		j.Delays.Add(problem.CodeHAGuest, "", "Wait for HA to finish moving the guests.",
+		j.Delays.Add(problem.CodeHAGuest, "", howto.Step("Wait for HA to finish moving the guests"),
 			"HA is moving %s", problem.AndList(pve.GuestIDs(moving)))
 	}
 
 	for _, f := range j.v.ReachedFacts() {
 		if f.Pacemaker != nil && f.Pacemaker.Activity() != "" {
-			j.Delays.Add(problem.CodePacemaker, "", "Wait until Pacemaker is idle.",
+			j.Delays.Add(problem.CodePacemaker, "", howto.Step("Wait until Pacemaker is idle"),
 				"Pacemaker is busy with %s", f.Pacemaker.Activity())
 			return
 		}

@@ -109,7 +109,7 @@ func WarnOfUnlistedMembers(ps *problem.Problems, v *view.View, stopping []string
 		staying := lists.Without(listed, stopping)
 		isCounted := p.IsQuorate() && len(staying) > 0 // see quorumWithout
 		if len(staying) < len(listed) && len(listed) < len(p.IDs) && !isCounted {
-			ps.Warn(problem.CodeQuorum, "", "", "members that are not in the nodelist may lose quorum when corosync stops on %s",
+			ps.Warn(problem.CodeQuorum, "", howto.None, "members that are not in the nodelist may lose quorum when corosync stops on %s",
 				problem.NamesOrCount(lists.Without(listed, staying)))
 		}
 	}

@@ -110,14 +110,14 @@ func (c *cluster) resolve(ps *problem.Problems, f Failure) Failure {
 
 	switch {
 	case !f.canBeAsked():
-		ps.Add(problem.CodeBadOption, "", "", "invalid failure %q", f)
+		ps.Add(problem.CodeBadOption, "", howto.None, "invalid failure %q", f)
 	case f.Kind == Link && !slices.Contains(c.conf.Links(), *f.Link):
-		ps.AddWith(problem.CodeBadOption, "", howto.Step("List the configured links", howto.Tool("link", "list")),
+		ps.Add(problem.CodeBadOption, "", howto.Step("List the configured links", howto.Tool("link", "list")),
 			"the cluster has no link %d", *f.Link)
 	case f.Kind == Arbiter && !c.v.HasDevice():
-		ps.Add(problem.CodeBadOption, "", "", "the cluster has no arbiter, because no quorum device is configured")
+		ps.Add(problem.CodeBadOption, "", howto.None, "the cluster has no arbiter, because no quorum device is configured")
 	case f.Kind == Split && isOneSided:
-		ps.Add(problem.CodeBadOption, "", "Specify only the nodes on one side of the split.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify only the nodes on one side of the split"),
 			"a split requires at least one member on each side")
 	}
 	return f

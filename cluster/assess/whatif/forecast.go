@@ -108,7 +108,7 @@ func checkCluster(ps *problem.Problems, v *view.View) {
 	case view.SplitBrain:
 		*ps = append(*ps, splitbrain.Find(v)...)
 	case view.NoQuorum, view.UnknownQuorum:
-		ps.AddWith(problem.CodeNotQuorate, "", howto.Step("Diagnose the cause", howto.Tool("doctor")),
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Diagnose the cause", howto.Tool("doctor")),
 			"cannot predict the effect of a failure: %s", v.DescribeLackOfQuorum())
 	}
 }
@@ -270,7 +270,7 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 	}
 	for _, name := range lost {
 		for _, p := range known.machines[name].CephRefusals {
-			e.AddHarm(p.HowTo(), "%s", p.Message)
+			e.AddHarm(p.Remedy, "%s", p.Message)
 		}
 	}
 
@@ -372,14 +372,14 @@ func (c *cluster) newOutcome(f Failure, e risk.Effects, quorate []risk.Side, sec
 func (c *cluster) addUnknowns(e *risk.Effects, known evidence) {
 	for _, n := range c.members {
 		if reasons := view.WhyUnknown(n); len(reasons) > 0 {
-			e.AddUnknown(reasons[0].HowTo(), "%s: %s", n.Name, reasons[0].Message)
+			e.AddUnknown(reasons[0].Remedy, "%s: %s", n.Name, reasons[0].Message)
 		} else if n.Facts == nil {
 			e.AddUnknown(howto.Step("Check the cluster status for details", howto.Tool("status")),
 				"%s is a member, but is not responding", n.Name)
 		}
 	}
 	for _, p := range known.moving {
-		e.AddUnknown(p.HowTo(), "%s", p.Message)
+		e.AddUnknown(p.Remedy, "%s", p.Message)
 	}
 }
 
@@ -463,7 +463,7 @@ func AddSecondLink(only int) howto.Remedy {
 }
 
 // WithCommands returns the outcome with the commands of its remedy completed.
-func (o Outcome) WithCommands(complete problem.CompleteCommand) Outcome {
+func (o Outcome) WithCommands(complete howto.CompleteCommand) Outcome {
 	o.Steps = o.Steps.Completed(complete)
 	o.Remedy = o.Steps.String()
 	return o

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
@@ -99,7 +100,7 @@ func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traf
 		for _, link := range lists.Filter(c.conf.Links(), cut.has) {
 			address, isKnown := view.ResolveOn(n.Facts, peer.Conf.Addrs[link])
 			if !isKnown {
-				ps.Add(problem.CodeBadOption, n.Name, "",
+				ps.Add(problem.CodeBadOption, n.Name, howto.None,
 					"cannot resolve the address of %s on link %d", peer.Name, link)
 			}
 			port := uint16(c.conf.Port(link, c.v.Release()))
@@ -110,7 +111,7 @@ func (c *cluster) trafficOf(ps *problem.Problems, o Outcome, n *view.Node) (traf
 	if c.v.HasDevice() && c.cutsArbiter(o.Failure, n) {
 		r, hasRoute := c.routes[n.Name]
 		if !hasRoute {
-			ps.Add(problem.CodeBadOption, n.Name, "Make sure that the ss command works on the node.",
+			ps.Add(problem.CodeBadOption, n.Name, howto.Step("Make sure that the ss command works on the node"),
 				"cannot find the node's connection to the arbiter")
 		}
 		traffic = append(traffic, op.Traffic{Protocol: "tcp", Peer: r.arbiter})

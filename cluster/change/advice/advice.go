@@ -90,12 +90,12 @@ func (c *Checker) unblocked(ctx context.Context, remedy howto.Remedy, waiting []
 
 	var steps []howto.Remedy
 	for _, obstacle := range answer.Obstacles {
-		fix := c.unblocked(ctx, obstacle.HowTo(), append(waiting, command))
+		fix := c.unblocked(ctx, obstacle.Remedy, append(waiting, command))
 		isOutdated := makesChange(fix) && slices.ContainsFunc(steps, makesChange) // it was planned for the cluster as it is
 		if fix == howto.None || isOutdated || slices.Contains(steps, withoutOwnFlags(fix)) {
 			continue
 		}
-		if fix == obstacle.HowTo() { // otherwise it has an obstacle of its own, which comes first
+		if fix == obstacle.Remedy { // otherwise it has an obstacle of its own, which comes first
 			reason := obstacle.Message
 			if obstacle.Node != "" {
 				reason = obstacle.Node + ": " + obstacle.Message
@@ -164,21 +164,21 @@ func (c *Checker) WithUsableAdvice(ctx context.Context, err error) error {
 
 	refusals = slices.Clone(refusals)
 	for i, p := range refusals {
-		if p.Severity != problem.Error || p.HowTo() == howto.None || len(c.answers) >= maxPlans {
+		if p.Severity != problem.Error || p.Remedy == howto.None || len(c.answers) >= maxPlans {
 			continue
 		}
 
-		remedy := c.Unblocked(ctx, p.HowTo())
+		remedy := c.Unblocked(ctx, p.Remedy)
 		switch {
-		case remedy == p.HowTo():
+		case remedy == p.Remedy:
 			remedy = c.WithUsableAlternatives(ctx, remedy)
 		case remedy.FirstWay() == howto.None:
 			remedy = howto.Join(askDoctor(), remedy)
 		default:
 			remedy = howto.Join(remedy, howto.Step("Then run this command again"))
 		}
-		if remedy = c.WithBootLoopAdvice(p.Code, remedy); remedy != p.HowTo() {
-			refusals[i].SetHowTo(remedy)
+		if remedy = c.WithBootLoopAdvice(p.Code, remedy); remedy != p.Remedy {
+			refusals[i].SetRemedy(remedy)
 		}
 	}
 	return refusals
@@ -218,11 +218,11 @@ const maxPlans = 16
 // PointToDoctor replaces each remedy whose first command would change nothing.
 func (c *Checker) PointToDoctor(ctx context.Context, ps problem.Problems) {
 	for i, p := range ps {
-		if !beginsWithChange(p.HowTo()) {
+		if !beginsWithChange(p.Remedy) {
 			continue
 		}
-		if len(c.answers) >= maxPlans || c.Try(ctx, FirstCommand(p.HowTo())).IsUseless() {
-			ps[i].SetHowTo(askDoctor())
+		if len(c.answers) >= maxPlans || c.Try(ctx, FirstCommand(p.Remedy)).IsUseless() {
+			ps[i].SetRemedy(askDoctor())
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestStatusOffersACommandOnlyIfItWouldBeAccepted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return offersSync(p.HowTo()) }) == isBlocked {
+			if slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return offersSync(p.Remedy) }) == isBlocked {
 				t.Errorf("blocked: %v, and status says:\n%v", isBlocked, s.Problems)
 			}
 		}
@@ -72,7 +72,7 @@ func TestARefusalKeepsItsCodeButNotAdviceThatWouldBeRefused(t *testing.T) {
 	onBlockedSync(t, func(t *testing.T, _ *clustertest.World, client *cluster.Client) {
 		_, err := client.Start(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n3"}})
 		ps := problem.ProblemsOf(err).Errors()
-		if len(ps) != 1 || ps[0].Code != problem.CodeConfigPending || offersSync(ps[0].HowTo()) {
+		if len(ps) != 1 || ps[0].Code != problem.CodeConfigPending || offersSync(ps[0].Remedy) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -27,9 +27,9 @@ func withFlagsExplained(ps problem.Problems, s desired.Step) problem.Problems {
 		return strings.HasPrefix(word, "--") && !slices.Contains(ownFlags, strings.TrimRight(word, ",.;:"))
 	}
 	for i, p := range ps {
-		prose := strings.Join(p.HowTo().Sentences(), " ") // flags in a command belong to that command
+		prose := strings.Join(p.Remedy.Sentences(), " ") // flags in a command belong to that command
 		if slices.ContainsFunc(strings.Fields(prose), isForeign) {
-			ps[i].SetHowTo(howto.Join(p.HowTo(),
+			ps[i].SetRemedy(howto.Join(p.Remedy,
 				howto.Step(fmt.Sprintf("The flags mentioned above belong to the `%s` command, not to `apply`", s.Kind)),
 				howto.If("To use them, run that command yourself, then run `apply` again to make the remaining changes")))
 		}

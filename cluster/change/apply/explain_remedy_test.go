@@ -22,9 +22,9 @@ func TestExplainFlagsLeavesCommandsAlone(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var ps problem.Problems
-			ps.AddWith(problem.CodeResource, "", howto.Step(tt.sentence, howto.OnAny(command)), "a resource has failed")
+			ps.Add(problem.CodeResource, "", howto.Step(tt.sentence, howto.OnAny(command)), "a resource has failed")
 
-			remedy := problem.ProblemsOf(apply.ExplainFlags(ps, desired.Step{Kind: desired.RemoveNodes}))[0].Remedy
+			remedy := problem.ProblemsOf(apply.ExplainFlags(ps, desired.Step{Kind: desired.RemoveNodes}))[0].Remedy.String()
 
 			if got := howto.Parse(remedy).Lines(); !slices.Equal(got, []string{command}) {
 				t.Errorf("commands = %q, want only %q", got, command)

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // findCluster reads the cluster of the file. f.view stays nil if it does not exist yet.
@@ -30,7 +31,7 @@ func (f *forecaster) findCluster(ctx context.Context, seeds []node.PlanNode) err
 	}
 	if len(ofFile) == 0 {
 		return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "",
-			"List the nodes in the file, or specify a cluster node with -H.",
+			howto.Step("List the nodes in the file, or specify a cluster node with -H"),
 			"cannot locate the cluster: the file does not list any nodes")}
 	}
 	if err := f.readClusterFrom(ctx, ofFile); !isNoCluster(err) {
@@ -65,7 +66,7 @@ func (f *forecaster) readClusterFrom(ctx context.Context, seeds []node.PlanNode)
 	v.EachReached(f.Reached)
 	var ps problem.Problems
 	if name := v.Conf.Config().Totem.ClusterName; name != f.File.Cluster {
-		ps.Add(problem.CodeOtherCluster, "", "Check the cluster name and the nodes in the file, as well as any -H or -c option.",
+		ps.Add(problem.CodeOtherCluster, "", howto.Step("Check the cluster name and the nodes in the file, as well as any -H or -c option"),
 			"the file describes cluster %s, but the nodes belong to cluster %s (%s)", cmp.Or(f.File.Cluster, `""`), cmp.Or(name, `""`),
 			problem.NamesOrCount(v.Names()))
 		return ps

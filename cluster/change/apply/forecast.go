@@ -140,7 +140,7 @@ func (f *forecaster) planAll(ctx context.Context) ([]*Plan, error) {
 		}
 		if repeats[p.Step.What]++; repeats[p.Step.What] > maxRepeats || len(p.Plan.Steps) == 0 {
 			var ps problem.Problems
-			ps.Add(problem.CodeDifferent, "", "Check the file for conflicting settings.",
+			ps.Add(problem.CodeDifferent, "", howto.Step("Check the file for conflicting settings"),
 				"the plan to %s would not bring the cluster in line with the file: %s", p.Step.What, c.Differences[0].Words)
 			return nil, ps
 		}

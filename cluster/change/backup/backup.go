@@ -86,7 +86,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 		case n.Conf == nil:
 		case !n.IsRead():
 			cause := view.NodeProblem(n.Name, n.Err)
-			ps.AddUndone(problem.CodeOffline, n.Name, cause.HowTo(), "this node's files are not included in the backup: %s", cause.Message)
+			ps.AddUndone(problem.CodeOffline, n.Name, cause.Remedy, "this node's files are not included in the backup: %s", cause.Message)
 		case !n.Facts.Knows(node.PartConf):
 			view.CheckUsable(n, ps)
 		case !n.Facts.Conf.IsOfCluster():
@@ -102,7 +102,8 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 		}
 	}
 	if len(sources) == 0 {
-		ps.Add(problem.CodeNoCluster, "", "Specify a cluster member with -H.", "none of the reachable nodes has the cluster configuration")
+		ps.Add(problem.CodeNoCluster, "", howto.Step("Specify a cluster member with -H"),
+			"none of the reachable nodes has the cluster configuration")
 		return nil
 	}
 

@@ -168,7 +168,7 @@ func (c *Comparison) compareNewcomers() []Step {
 			continue
 		}
 		if other, isTaken := c.listed[entry.Name]; isTaken {
-			c.refusals.Add(problem.CodeDuplicate, "", "List each node only once.",
+			c.refusals.Add(problem.CodeDuplicate, "", howto.Step("List each node only once"),
 				"%s: %s and %s refer to the same node", n.at, n.Name, other.Name)
 		}
 		c.listed[entry.Name] = n
@@ -176,7 +176,7 @@ func (c *Comparison) compareNewcomers() []Step {
 			c.differInValue("nodes."+n.Name+".id", "node id of "+n.Name, fmt.Sprint(entry.Conf.ID), fmt.Sprint(n.ID))
 			remedy := howto.Join(howto.Step("Correct the node id in the file"),
 				howto.Or("Alternatively, remove the node from the cluster first", howto.Tool("delnode", entry.Name)))
-			c.refusals.AddWith(problem.CodeDifferent, "", remedy,
+			c.refusals.Add(problem.CodeDifferent, "", remedy,
 				"%s: cannot change the node id of %s (currently %d)", n.at, n.Name, entry.Conf.ID)
 		}
 	}
@@ -212,7 +212,7 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 			continue
 		}
 		if !c.options.Prune {
-			c.Kept.Warn(problem.CodeDifferent, n.Name, "Add the node to the file, or use --prune to remove it from the cluster.",
+			c.Kept.Warn(problem.CodeDifferent, n.Name, howto.Step("Add the node to the file, or use --prune to remove it from the cluster"),
 				"the node is not listed in the cluster file")
 			continue
 		}
@@ -227,7 +227,7 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 	if len(c.listed) == 0 && len(silent)+len(answering) > 0 { // two clusters may have the same name
 		remedy := howto.Join(howto.Step("Check that this is the right file, and that -H or -c selects the right cluster"),
 			howto.If("To replace all nodes, first apply the file without --prune"))
-		c.refusals.AddWith(problem.CodeOtherCluster, "", remedy,
+		c.refusals.Add(problem.CodeOtherCluster, "", remedy,
 			"--prune would remove every node in the cluster (%s), because none of them is listed in the file",
 			problem.NamesOrCount(c.view.Names()))
 	}

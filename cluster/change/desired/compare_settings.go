@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
 )
 
@@ -72,7 +73,7 @@ func (c *Comparison) compareSettings() []Step {
 		case !c.file.mustWait(s, c.config):
 			due = append(due, s)
 		case isOfLink && !slices.Contains(c.file.linkNumbers(), link):
-			c.refusals.Add(problem.CodeBadLink, "", "Add the link to the links section, or remove this setting.",
+			c.refusals.Add(problem.CodeBadLink, "", howto.Step("Add the link to the links section, or remove this setting"),
 				"%s: link %d does not exist", s.at, link)
 		}
 	}

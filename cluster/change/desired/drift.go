@@ -76,7 +76,7 @@ func Uncertainties(v *view.View) problem.Problems {
 		}
 	}
 	if len(stopped) > 0 {
-		ps.AddWith(problem.CodeInactive, "", howto.Step("Start corosync", howto.Tool(append([]string{"start"}, stopped...)...)),
+		ps.Add(problem.CodeInactive, "", howto.Step("Start corosync", howto.Tool(append([]string{"start"}, stopped...)...)),
 			"corosync is not running on %s", strings.Join(stopped, ", "))
 	}
 	view.DiagnoseUnloaded(&ps, v)

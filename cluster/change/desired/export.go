@@ -47,7 +47,7 @@ func Export(s Source) (*File, problem.Problems) {
 }
 
 func (x *exporter) leaveOut(what, why string) {
-	x.warnings.Warn(problem.CodeConfFile, "", "", "%.200q was not exported: %s", what, why)
+	x.warnings.Warn(problem.CodeConfFile, "", howto.None, "%.200q was not exported: %s", what, why)
 }
 
 // entriesWithParked returns the nodelist with the parked nodes, so that parking does not change the file.
@@ -151,7 +151,7 @@ func (x *exporter) exportSettings() {
 func (x *exporter) keepSetting(s Setting) {
 	x.file.Conf = append(x.file.Conf, s)
 	if secret.IsCommandKey(s.Path.Name()) {
-		x.warnings.Warn(problem.CodeConfFile, "", "Check the command for passwords before sharing the file.",
+		x.warnings.Warn(problem.CodeConfFile, "", howto.Step("Check the command for passwords before sharing the file"),
 			"%.200q was exported with its full command line", s.Path.String())
 	}
 }

@@ -31,7 +31,7 @@ func mistakesIn(text string) []string {
 	_, err := desired.Parse("f", []byte(text))
 	var lines []string
 	for _, p := range problem.ProblemsOf(err) {
-		lines = append(lines, p.Message+" | "+p.Remedy)
+		lines = append(lines, p.Message+" | "+p.Remedy.String())
 	}
 	return lines
 }
@@ -250,7 +250,7 @@ qdevice: {host: q1, tls: off}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		file, err := desired.Parse("f", data)
 		for _, p := range problem.ProblemsOf(err) {
-			if p.Code != problem.CodeBadFile || p.Remedy == "" {
+			if p.Code != problem.CodeBadFile || p.Remedy.String() == "" {
 				t.Errorf("%+v", p)
 			}
 		}

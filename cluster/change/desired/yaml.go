@@ -68,10 +68,10 @@ func (r *reader) problems() problem.Problems {
 	var ps problem.Problems
 	all := slices.Compact(r.mistakes) // an alias repeats the mistakes of its anchor
 	for _, m := range all[:min(len(all), maxMistakes)] {
-		ps.AddWith(problem.CodeBadFile, "", m.remedy, "%s: %s", m.at, m.message)
+		ps.Add(problem.CodeBadFile, "", m.remedy, "%s: %s", m.at, m.message)
 	}
 	if len(all) > maxMistakes {
-		ps.Add(problem.CodeBadFile, "", "Fix the errors above first.",
+		ps.Add(problem.CodeBadFile, "", howto.Step("Fix the errors above first"),
 			"%s: too many errors (at least %d more not shown)", r.name, len(all)-maxMistakes)
 	}
 	return ps

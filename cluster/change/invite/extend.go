@@ -37,7 +37,7 @@ func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string
 			err = extendFrom(ctx, host, others, joined, nodes)
 		}
 		if err != nil && (host.Facts.HostsInvitations || !errors.Is(err, remote.ErrNoShell)) {
-			ps.AddWith(problem.CodeLogin, host.Name, howto.Step("Create new invitations", howto.Tool("invite")),
+			ps.Add(problem.CodeLogin, host.Name, howto.Step("Create new invitations", howto.Tool("invite")),
 				"pending invitations on this node may no longer work: %v", err)
 		}
 	}

@@ -64,7 +64,7 @@ func Claim(id string) (_ *Invitation, release func() error, err error) {
 	if err := os.Rename(free, taken); errors.Is(err, fs.ErrNotExist) {
 		var ps problem.Problems
 		remedy := howto.If("If the other machine fails to join, create a new invitation", howto.Tool("invite"))
-		ps.AddWith(problem.CodeHeld, "", remedy, "this invitation is already being used by another machine")
+		ps.Add(problem.CodeHeld, "", remedy, "this invitation is already being used by another machine")
 		return nil, nil, ps
 	} else if err != nil {
 		return nil, nil, fmt.Errorf("failed to claim the invitation: %w", err)
@@ -85,7 +85,7 @@ func Claim(id string) (_ *Invitation, release func() error, err error) {
 func CheckStillOpen(i *Invitation) error {
 	var ps problem.Problems
 	if _, err := os.Stat(i.dir()); err != nil || time.Now().After(i.Expires) {
-		ps.AddWith(problem.CodeLogin, "", howto.Step("Create a new invitation", howto.Tool("invite")),
+		ps.Add(problem.CodeLogin, "", howto.Step("Create a new invitation", howto.Tool("invite")),
 			"the invitation has expired or was revoked")
 	}
 	return ps.Err()
@@ -163,11 +163,11 @@ func CheckGuest(i *Invitation, p *node.Plan) error {
 		isListed := slices.ContainsFunc(p.Notes, func(note problem.Problem) bool { return note.Code == problem.CodeReinstalled })
 		switch {
 		case !machine.IsNodeName(n.Name):
-			ps.AddWith(problem.CodeBadName, "",
+			ps.Add(problem.CodeBadName, "",
 				howto.Step("Change the host name on the new machine, also in its /etc/hosts", howto.Manual("hostnamectl set-hostname NAME")),
 				"invalid node name %q", n.Name)
 		case i.Node == "" && isListed:
-			ps.AddWith(problem.CodeExists, n.Name, howto.Step("Create an invitation for this node", howto.Tool("invite", n.Name)),
+			ps.Add(problem.CodeExists, n.Name, howto.Step("Create an invitation for this node", howto.Tool("invite", n.Name)),
 				"the node is already in the cluster, but this invitation is only valid for a new node")
 		}
 	}
@@ -187,7 +187,8 @@ func (i *Invitation) guestSpec(ctx context.Context, shell *ssh.Shell) (machine.N
 	}
 	spec, ps := machine.ParseNode(arg)
 	if spec.Address != "" { // it would match a machine of any name
-		ps.Add(problem.CodeBadName, "", "Use the machine's host name, as shown by `uname -n`.", "invalid node name %q", spec.Name)
+		ps.Add(problem.CodeBadName, "", howto.Step("Use the machine's host name, as shown by `uname -n`"),
+			"invalid node name %q", spec.Name)
 	}
 	spec.SSH = guestAddress
 	spec.AddressOption = machine.ByInvitation

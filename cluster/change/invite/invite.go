@@ -121,7 +121,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 			continue
 		}
 		if n.Facts.PVE != nil {
-			ps.AddWith(problem.CodeLogin, n.Name, howto.Step("Run this command on the new machine instead",
+			ps.Add(problem.CodeLogin, n.Name, howto.Step("Run this command on the new machine instead",
 				howto.ToolOn("", "join", "MEMBER")),
 				"invitations are not supported on Proxmox VE, because all members share the same authorized_keys file")
 			continue
@@ -131,7 +131,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 		case ctx.Err() != nil:
 			return Logins{}, context.Cause(ctx)
 		case err != nil:
-			ps.AddWith(problem.CodeLogin, n.Name, addInsteadRemedy(), "%v", err)
+			ps.Add(problem.CodeLogin, n.Name, addInsteadRemedy(), "%v", err)
 		case n.Asked && host.port == 0:
 			host = l
 		default:
@@ -144,7 +144,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 
 	keyType := commonKeyType(append([]login{host}, others...))
 	if len(ps) == 0 && keyType == "" {
-		ps.AddWith(problem.CodeLogin, "", addInsteadRemedy(),
+		ps.Add(problem.CodeLogin, "", addInsteadRemedy(),
 			"invitations require all members to accept the same SSH key type: Ed25519, ECDSA or RSA (check PubkeyAcceptedAlgorithms)")
 	}
 	return Logins{host, others, keyType}, ps.Err()
@@ -244,7 +244,7 @@ func (i *Invitation) checkHost(ctx context.Context, host node.Node) error {
 	var ps problem.Problems
 	for _, n := range s.Nodes {
 		if !n.Reachable {
-			ps.AddWith(problem.CodeLogin, n.Name,
+			ps.Add(problem.CodeLogin, n.Name,
 				howto.Join(howto.Step("Check the sshd and firewall configuration on the node"), addInsteadRemedy()),
 				"cannot log in to this node as root from %s", i.Host)
 		}

@@ -51,7 +51,7 @@ func checkNewAddresses(ps *problem.Problems, changes []*nodeChange, networks []H
 	for _, c := range changes {
 		for _, a := range c.gained {
 			if other := owners[a.Addr()]; other != "" && other != c.Node {
-				ps.Add(problem.CodeNetwork, c.Node, "Use --address to assign a unique address to each node.",
+				ps.Add(problem.CodeNetwork, c.Node, howto.Step("Use --address to assign a unique address to each node"),
 					"%s would get the address %s, which is already assigned to node %s", a.device, a.Addr(), other)
 			}
 			owners[a.Addr()] = c.Node

@@ -31,7 +31,7 @@ func (n *renumberedNode) checkAddedByHand(ps *problem.Problems) {
 	}
 	task := fmt.Sprintf("Permanently add %s, keeping the old address", problem.AndList(texts))
 	remedy := howto.Join(n.survey.Boot.HowTo(n.view, task, missing...), howto.Say(renumberAgain))
-	ps.AddWith(problem.CodeNetwork, n.Node, remedy, "clusterctl cannot add the new address: %s", n.asProblem(n.byHand).Message)
+	ps.Add(problem.CodeNetwork, n.Node, remedy, "clusterctl cannot add the new address: %s", n.asProblem(n.byHand).Message)
 }
 
 // warnOfOldAddresses says how to remove the old addresses of a node that clusterctl cannot edit.
@@ -48,7 +48,7 @@ func (n *renumberedNode) warnOfOldAddresses(ps *problem.Problems) {
 		changes, texts = append(changes, change), append(texts, fmt.Sprintf("%s will keep the old address %s", m.device, m.old))
 		task += m.describeGateway(" and change the default gateway to %s")
 	}
-	ps.WarnWith(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
+	ps.Warn(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
 }
 
 // atNewLogin returns the node as SSH reaches it afterwards. A session at the old address would hang when that is removed.

@@ -61,7 +61,7 @@ const leastConfirm = 15 * time.Second
 
 func checkConfirm(ps *problem.Problems, confirm time.Duration) {
 	if confirm < leastConfirm || confirm > time.Hour {
-		ps.Add(problem.CodeBadOption, "", "Specify a duration between 15s and 1h.", "--confirm %s is out of range", confirm)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify a duration between 15s and 1h"), "--confirm %s is out of range", confirm)
 	}
 }
 
@@ -69,7 +69,7 @@ func checkConfirm(ps *problem.Problems, confirm time.Duration) {
 func (s Change) Check() error {
 	var ps problem.Problems
 	bad := func(remedy howto.Remedy, format string, args ...any) {
-		ps.AddWith(problem.CodeBadOption, "", remedy, format, args...)
+		ps.Add(problem.CodeBadOption, "", remedy, format, args...)
 	}
 	for _, name := range s.interfaceNames() {
 		if err := ifupdown.CheckName(name); err != nil {
@@ -137,15 +137,15 @@ func splitPort(port string) (nodeName, name string) {
 // checkKind refuses settings that an interface of this kind does not have.
 func (s Change) checkKind(ps *problem.Problems, kind ifupdown.Kind) {
 	if kind != ifupdown.Bond && (s.Mode != "" || s.Hash != "") {
-		ps.Add(problem.CodeBadOption, "", "Omit these flags, or specify a bond such as bond0.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Omit these flags, or specify a bond such as bond0"),
 			"--mode and --hash only apply to bonds, and %s is not a bond", s.Name)
 	}
 	if kind != ifupdown.Bridge && (s.STP != "" || s.VLANs) {
-		ps.Add(problem.CodeBadOption, "", "Omit these flags, or specify a bridge such as vmbr0.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Omit these flags, or specify a bridge such as vmbr0"),
 			"--stp and --vlan-aware only apply to bridges, and %s is not a bridge", s.Name)
 	}
 	if kind != ifupdown.Bridge && kind != ifupdown.Bond && len(s.Ports) > 0 {
-		ps.Add(problem.CodeBadOption, "", "Omit --port, or specify a bridge such as vmbr0.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Omit --port, or specify a bridge such as vmbr0"),
 			"cannot use --port: %s is not a bridge or bond", s.Name)
 	}
 }
@@ -215,7 +215,8 @@ func (s File) Check() error {
 	var ps problem.Problems
 	checkConfirm(&ps, s.Confirm)
 	if s.File != nil && len(s.Nodes) > 1 {
-		ps.Add(problem.CodeBadOption, "", "Specify a single node with --node.", "an interfaces file can only be applied to one node")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify a single node with --node"),
+			"an interfaces file can only be applied to one node")
 	}
 	return ps.Err()
 }
@@ -227,7 +228,7 @@ func PlanFile(s File, v *view.View, networks []Host) (*node.Plan, error) {
 		here := slices.IndexFunc(v.Nodes, func(n view.Node) bool { return n.Local && n.Conf != nil })
 		if here < 0 {
 			var ps problem.Problems
-			ps.Add(problem.CodeBadOption, "", "Use --node to specify which node the file is for.",
+			ps.Add(problem.CodeBadOption, "", howto.Step("Use --node to specify which node the file is for"),
 				"no node was specified, and this machine is not a cluster node")
 			return nil, ps
 		}
@@ -267,7 +268,7 @@ func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host)
 		case n.IsRead() && i >= 0:
 			chosen = append(chosen, &nodeChange{Host: &networks[i], view: n})
 		case !v.StateOf(n).IsInPartition(): // else CheckReadyIgnoringAddresses has refused
-			ps.AddWith(problem.CodeUnreachable, n.Name, v.HowToReach(n,
+			ps.Add(problem.CodeUnreachable, n.Name, v.HowToReach(n,
 				howto.Step("Bring the node back online first, or select the other nodes with --node")),
 				"cannot change the network of an unreachable node")
 		}

@@ -282,7 +282,7 @@ func TestIfupdownChangesWhatIsFree(t *testing.T) {
 			tt.change.Confirm, tt.change.Nodes = 30*time.Second, []string{"n1", "n2"}
 			p, err := network.PlanChange(tt.change, v, networks)
 			if tt.err != "" {
-				if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Node != "n2" || !strings.Contains(ps[0].Message+": "+ps[0].Remedy, tt.err) {
+				if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Node != "n2" || !strings.Contains(ps[0].Message+": "+ps[0].Remedy.String(), tt.err) {
 					t.Errorf("error %v, want one of n2 with %q", err, tt.err)
 				}
 				return

@@ -15,8 +15,7 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// Finding is a fault in the network of a node. Its remedy may have commands as data: see
-// problem.CompleteCommands.
+// Finding is a fault in the network of a node.
 type Finding struct {
 	ifupdown.Finding
 	Node string
@@ -61,8 +60,8 @@ func Check(v *view.View, all []Host) []Finding {
 	for _, p := range findBadUse(v, all) {
 		found = append(found, Finding{
 			ifupdown.Finding{
-				Code: ifupdown.Code(p.Code), Severity: ifupdown.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy,
-			}, p.Node, p.HowTo(),
+				Code: ifupdown.Code(p.Code), Severity: ifupdown.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy.String(),
+			}, p.Node, p.Remedy,
 		})
 	}
 	return found
@@ -143,7 +142,7 @@ func (n *Host) isInnerDevice(d Device) bool {
 }
 
 func (n *Host) finding(code ifupdown.Code, severity ifupdown.Severity, remedy howto.Remedy, format string, args ...any) Finding {
-	found := ifupdown.Finding{Code: code, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: remedy.InText()}
+	found := ifupdown.Finding{Code: code, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: remedy.String()}
 	return Finding{found, n.Node, remedy}
 }
 

@@ -240,7 +240,8 @@ func (c *nodeChange) beginEdit(s Change, old *ifupdown.Interface) (ifupdown.Edit
 	var ps problem.Problems
 	s.checkKind(&ps, old.Kind)
 	if s.Gateway.IsValid() && len(old.Addresses) == 0 && !s.Network.IsValid() && len(s.Addrs) == 0 {
-		ps.Add(problem.CodeBadOption, "", "Specify an address as well.", "cannot set a gateway because %s has no address", s.Name)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify an address as well"),
+			"cannot set a gateway because %s has no address", s.Name)
 	}
 	return ifupdown.Edit{Name: s.Name, Family: familyOf(old)}, old.Kind, ps.Err()
 }

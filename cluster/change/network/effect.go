@@ -187,7 +187,7 @@ func (c *nodeChange) linksThatStay(links []int) []int {
 // warnOfEffects warns of what the admin has to know about a change that is accepted.
 func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 	if c.movesTo.IsValid() {
-		ps.Warn(problem.CodeAddress, c.Node, "Afterwards, update DNS, /etc/hosts and your SSH configuration.",
+		ps.Warn(problem.CodeAddress, c.Node, howto.Step("Afterwards, update DNS, /etc/hosts and your SSH configuration"),
 			"the node's SSH address will change from %s to %s", c.loginAddress(), c.movesTo)
 	}
 	for _, bond := range c.read(c.file).Interfaces() {
@@ -197,7 +197,7 @@ func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 		}
 		for link := range view.MaxLink + 1 {
 			if slices.ContainsFunc(bond.Ports, func(port string) bool { return c.carriesLink(port, link) }) {
-				ps.Warn(problem.CodeBond, c.Node, netcheck.BondRemedy,
+				ps.Warn(problem.CodeBond, c.Node, howto.Say(netcheck.BondRemedy),
 					"link %d will use bond %s in %s mode, which is not recommended for corosync", link, bond.Name, mode)
 			}
 		}

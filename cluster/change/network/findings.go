@@ -60,11 +60,11 @@ func (c *nodeChange) checkFaults(t task, mayForce bool) problem.Problems {
 	for _, f := range c.newFaults(earlier...) {
 		switch {
 		case f.Severity != ifupdown.Bad || t.force:
-			ps.Warn(problem.CodeInterfaces, c.Node, f.Remedy, "%s", f.Message)
+			ps.Warn(problem.CodeInterfaces, c.Node, howto.Say(f.Remedy), "%s", f.Message)
 		case mayForce:
-			ps.AddWith(problem.CodeNetwork, c.Node, howto.Join(howto.Say(f.Remedy), forceAdvice), "%s", f.Message)
+			ps.Add(problem.CodeNetwork, c.Node, howto.Join(howto.Say(f.Remedy), forceAdvice), "%s", f.Message)
 		default:
-			ps.Add(problem.CodeNetwork, c.Node, f.Remedy, "%s", f.Message)
+			ps.Add(problem.CodeNetwork, c.Node, howto.Say(f.Remedy), "%s", f.Message)
 		}
 	}
 	return ps

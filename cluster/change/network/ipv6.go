@@ -137,7 +137,7 @@ func (c *nodeChange) checkIPv6NotConfigured(ps *problem.Problems, force bool) {
 	}
 	for _, i := range c.survey.WithSources.Interfaces() {
 		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
-			ps.Report(force, problem.NewWith(problem.Error, problem.CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name,
+			ps.Report(force, problem.New(problem.Error, problem.CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name,
 				InterfacesPath))
 		}
 	}

@@ -63,7 +63,7 @@ func (c *nodeChange) warnOfMTU(ps *problem.Problems, i *ifupdown.Interface, othe
 		for _, nodeName := range differing[name] {
 			words = append(words, "--node", nodeName)
 		}
-		ps.WarnWith(problem.CodeMTU, c.Node, howto.Step("Set the same MTU on the other nodes", howto.Tool(words...)),
+		ps.Warn(problem.CodeMTU, c.Node, howto.Step("Set the same MTU on the other nodes", howto.Tool(words...)),
 			"%s will have MTU %d, but %s on %s has MTU %d, so large packets between them will be dropped",
 			i.Name, mtu, name, problem.NamesOrCount(differing[name]), theirs[name])
 	}

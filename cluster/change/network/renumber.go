@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Renumbering is the request of renumber.
@@ -38,21 +39,21 @@ func (r addressRule) isNetwork() bool { return !r.old.IsSingleIP() }
 func (s Renumbering) parse() (rules []addressRule, ps problem.Problems) {
 	const usage = "Use the form OLD=NEW, for example 10.0.0.11=10.0.0.21 or 10.0.0.0/24=10.1.0.0/24."
 	if len(s.Moves) == 0 {
-		ps.Add(problem.CodeBadOption, "", usage, "no addresses were specified")
+		ps.Add(problem.CodeBadOption, "", howto.Say(usage), "no addresses were specified")
 	}
 	for _, text := range s.Moves {
 		rule, err := parseAddressRule(text)
 		switch {
 		case err != nil:
-			ps.Add(problem.CodeBadOption, "", usage, "%q: %v", text, err)
+			ps.Add(problem.CodeBadOption, "", howto.Say(usage), "%q: %v", text, err)
 		case slices.ContainsFunc(rules, func(earlier addressRule) bool { return earlier.old.Overlaps(rule.old) }):
-			ps.Add(problem.CodeBadOption, "", "Specify each old address only once.", "%q overlaps an earlier argument", text)
+			ps.Add(problem.CodeBadOption, "", howto.Step("Specify each old address only once"), "%q overlaps an earlier argument", text)
 		default:
 			rules = append(rules, rule)
 		}
 	}
 	if s.Gateway.IsValid() && (!s.Gateway.IsGlobalUnicast() && !s.Gateway.IsLinkLocalUnicast() || s.Gateway.Zone() != "") {
-		ps.Add(problem.CodeBadOption, "", "Specify the address of a router.", "--gateway %s: invalid gateway address", s.Gateway)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify the address of a router"), "--gateway %s: invalid gateway address", s.Gateway)
 	}
 	return rules, ps
 }

@@ -62,7 +62,7 @@ func findRenumberedNodes(v *view.View, ps *problem.Problems, rules []addressRule
 		remedy := howto.Join(howto.Step("Check the current addresses", howto.Tool("net", "list")),
 			howto.OrIf("If the addresses have already changed, update the corosync links instead",
 				howto.Tool("link", "set", "N", "CIDR")))
-		ps.AddWith(problem.CodeAddress, "", remedy, "no reachable node has a static address that matches %s", rule)
+		ps.Add(problem.CodeAddress, "", remedy, "no reachable node has a static address that matches %s", rule)
 	}
 	return slices.Concat(local, seeds, others)
 }
@@ -78,12 +78,12 @@ func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules [
 		if isMatched(rules, a) {
 			remedy := howto.Join(howto.Step("Bring the node back online first"),
 				howto.OrIf("Alternatively, remove it from the cluster", howto.Tool("delnode", "--offline", n.Node)))
-			ps.AddWith(problem.CodeUnreachable, n.Node, v.HowToReach(n.view, remedy),
+			ps.Add(problem.CodeUnreachable, n.Node, v.HowToReach(n.view, remedy),
 				"the node is unreachable and would keep its old address %s", a)
 			return
 		}
 	}
-	ps.Warn(problem.CodeLeftToDo, n.Node, "When the node is back online, update its /etc/hosts and check its other files.",
+	ps.Warn(problem.CodeLeftToDo, n.Node, howto.Step("When the node is back online, update its /etc/hosts and check its other files"),
 		"/etc/hosts will not be updated on this node, and its files were not searched for the old addresses")
 }
 
@@ -105,7 +105,7 @@ func (n *renumberedNode) findMoves(ps *problem.Problems, rule addressRule) (isFo
 			next, err := rule.replace(old)
 			if err != nil {
 				ps.Add(problem.CodeAddress, n.Node,
-					fmt.Sprintf("Specify each node's new address separately, as in %s=ADDRESS/LENGTH.", old.Addr()), "%v", err)
+					howto.Say(fmt.Sprintf("Specify each node's new address separately, as in %s=ADDRESS/LENGTH.", old.Addr())), "%v", err)
 				continue
 			}
 			gateway := gatewayFor(&ifupdown.Interface{Gateways: d.Gateways}, old)
@@ -141,7 +141,7 @@ func chooseGateways(ps *problem.Problems, nodes []*renumberedNode, given netip.A
 			case m.gateway.IsValid() && m.gateway.BitLen() == given.BitLen() && (m.new.Contains(given) || !isNeighbour):
 				m.newGateway, isUsed = given, true
 			case isNeighbour && !m.new.Contains(m.gateway):
-				ps.Add(problem.CodeNetwork, n.Node, fmt.Sprintf("Use --gateway to specify the router for %s.", m.new.Masked()),
+				ps.Add(problem.CodeNetwork, n.Node, howto.Say(fmt.Sprintf("Use --gateway to specify the router for %s.", m.new.Masked())),
 					"the default gateway %s is not in the new network", m.gateway)
 			}
 		}
@@ -150,7 +150,7 @@ func chooseGateways(ps *problem.Problems, nodes []*renumberedNode, given netip.A
 		remedy := howto.Join(howto.Step("Omit --gateway"),
 			howto.Or("To add a gateway to an interface that has none, use this command instead",
 				howto.Tool("net", "set", "INTERFACE", "--gateway", given.String(), "--node", "NODE")))
-		ps.AddWith(problem.CodeNetwork, "", remedy,
+		ps.Add(problem.CodeNetwork, "", remedy,
 			"cannot use --gateway %s: the renumbered interfaces have no matching default gateway to replace", given)
 	}
 }
@@ -166,7 +166,7 @@ func checkOwners(ps *problem.Problems, nodes []*renumberedNode, networks []Host)
 				}
 			}
 			if owner := taken[m.new.Addr()]; owner != "" {
-				ps.Add(problem.CodeAddress, n.Node, "Choose an unused address. To swap two addresses, use a temporary third one.",
+				ps.Add(problem.CodeAddress, n.Node, howto.Step("Choose an unused address. To swap two addresses, use a temporary third one"),
 					"the new address %s is already assigned to %s", m.new.Addr(), owner)
 			}
 			taken[m.new.Addr()] = n.Node
@@ -177,18 +177,18 @@ func checkOwners(ps *problem.Problems, nodes []*renumberedNode, networks []Host)
 // checkParked refuses the addresses of parked nodes, which may be switched off. It warns of those that stay behind.
 func (r *renumbering) checkParked() {
 	for _, parked := range view.ParkedIn(r.v.Conf) {
-		r.ps.Warn(problem.CodeLeftToDo, parked.Label(), "When the node is back online, update its /etc/hosts and check its other files.",
+		r.ps.Warn(problem.CodeLeftToDo, parked.Label(), howto.Step("When the node is back online, update its /etc/hosts and check its other files"),
 			"/etc/hosts will not be updated on this node, and its files were not searched for the old addresses")
 		for _, ring := range slices.Sorted(maps.Values(parked.Addrs)) {
 			a, _ := view.ResolveOn(r.v.ReachedFacts()[0], ring)
 			if isMatched(r.rules, a) {
 				remedy := howto.Join(howto.Step("Change the address manually before the node rejoins the cluster"),
 					howto.Or("Alternatively, start the node before you renumber", howto.Tool("start", parked.Label())))
-				r.ps.WarnWith(problem.CodeParked, parked.Label(), remedy, "the node is parked and will keep its old address %s", a)
+				r.ps.Warn(problem.CodeParked, parked.Label(), remedy, "the node is parked and will keep its old address %s", a)
 			}
 			for _, n := range r.nodes {
 				if slices.ContainsFunc(n.moves, func(m addressMove) bool { return m.new.Addr() == a }) {
-					r.ps.Add(problem.CodeAddress, n.Node, "Choose an unused address.",
+					r.ps.Add(problem.CodeAddress, n.Node, howto.Step("Choose an unused address"),
 						"the new address %s is already assigned to the parked node %s", a, parked.Label())
 				}
 			}

@@ -90,7 +90,7 @@ func (r *renumbering) findMoves(gateway netip.Addr) {
 		}
 	}
 	if len(moving) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, "", "Afterwards, update DNS. On other machines, also update /etc/hosts and your SSH configuration.",
+		r.ps.Warn(problem.CodeLeftToDo, "", howto.Step("Afterwards, update DNS. On other machines, also update /etc/hosts and your SSH configuration"),
 			"the SSH address of %s will change", problem.NamesOrCount(moving))
 	}
 }
@@ -115,7 +115,7 @@ func (r *renumbering) checkLockManager(linksMove bool) {
 	for _, f := range r.v.ReachedFacts() {
 		if linksMove && (f.DLM || f.Units["dlm"].Running()) {
 			r.ps.Add(problem.CodeNetwork, f.Node,
-				"First stop dlm on all nodes, along with the shared file systems and clustered LVM that depend on it.",
+				howto.Step("First stop dlm on all nodes, along with the shared file systems and clustered LVM that depend on it"),
 				"the distributed lock manager (dlm) is running and would keep using the old addresses")
 		}
 	}
@@ -186,7 +186,7 @@ func (r *renumbering) planRemoving() (steps []node.Step) {
 func (r *renumbering) checkDeviceRestart(n *renumberedNode) {
 	without := view.TallyWith(r.v.EffectiveConfig(), r.v.RunningMembers(nil))
 	if view.NoteLowest(r.plan, without); !without.Quorate {
-		r.ps.Add(problem.CodeQuorum, n.Node, "Bring the missing nodes back online first.",
+		r.ps.Add(problem.CodeQuorum, n.Node, howto.Step("Bring the missing nodes back online first"),
 			"the node would lose quorum while it reconnects to the arbiter")
 	}
 }
@@ -255,7 +255,7 @@ func (r *renumbering) planMigrationTo(withBoth *view.View, leaving string, from,
 		remedy := howto.Join(howto.Step("Renumber all nodes at the same time"),
 			howto.Or("Alternatively, choose a different migration network first",
 				howto.Tool("pve", "migration", "set", "--network", "CIDR")))
-		r.ps.AddWith(problem.CodeMigration, "", remedy,
+		r.ps.Add(problem.CodeMigration, "", remedy,
 			"%s would have no address in the migration network %s", leaving, from)
 		return nil
 	}

@@ -29,7 +29,7 @@ func (r *renumbering) checkResources() {
 			r.refuse(s.Resource.ID, "", settingRemedy(s, f),
 				"%s refers to %s and would stop working after renumbering", place, shortList(f.words))
 		case len(f.words) > 0:
-			r.ps.Warn(problem.CodeLeftToDo, "", "Check whether the value needs to be updated.",
+			r.ps.Warn(problem.CodeLeftToDo, "", howto.Step("Check whether the value needs to be updated"),
 				"%s refers to %s", place, shortList(f.words))
 		}
 	}
@@ -117,7 +117,7 @@ func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 	var move addressMove
 	for _, n := range r.nodes {
 		if slices.ContainsFunc(n.moves, func(m addressMove) bool { return m.new.Addr() == a }) {
-			r.ps.Add(problem.CodeAddress, n.Node, "Choose an unused address.",
+			r.ps.Add(problem.CodeAddress, n.Node, howto.Step("Choose an unused address"),
 				"the new address %s is already used by resource %s", a, s.Resource.ID)
 		}
 		if m, isLeft := n.leaves(a); isLeft {
@@ -143,7 +143,7 @@ func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 		howto.OnAny(change))
 	if s.Resource.Type == "IPaddr2" && a.Is4() && len(slices.Compact(devices)) == 1 {
 		if len(pins) == 0 {
-			r.ps.WarnWith(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",
+			r.ps.Warn(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",
 				s.Resource.ID, a, nodes, move.old.Masked())
 			return
 		}

@@ -86,14 +86,14 @@ func (r *renumbering) checkConnections(n *renumberedNode, old netip.Addr) {
 		case s.program == "corosync-qdevic", s.program == "clusterctl":
 		case s.program == "pacemaker-contr", s.program == "crmd":
 			r.ps.Add(problem.CodeFence, n.Node,
-				"First disable the remote connection resource, or move it to a node that is not being renumbered.",
+				howto.Step("First disable the remote connection resource, or move it to a node that is not being renumbered"),
 				"the Pacemaker Remote node at %s is connected to the old address %s and would be fenced", s.peer.Addr(), old)
 		default:
 			others = append(others, s.program+" to "+s.peer.Addr().String())
 		}
 	}
 	if len(others) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, n.Node, "After renumbering, check that these programs have reconnected.",
+		r.ps.Warn(problem.CodeLeftToDo, n.Node, howto.Step("After renumbering, check that these programs have reconnected"),
 			"these connections use the old address %s: %s", old, shortList(others))
 	}
 }
@@ -111,10 +111,10 @@ func (r *renumbering) checkCeph(n *renumberedNode, old netip.Addr) {
 	}
 	switch {
 	case isMonitor:
-		r.ps.Add(problem.CodeNetwork, n.Node, "Remove the monitor first, and recreate it after renumbering.",
+		r.ps.Add(problem.CodeNetwork, n.Node, howto.Step("Remove the monitor first, and recreate it after renumbering"),
 			"cannot change %s because it is the address of a Ceph monitor", old)
 	case listens("ceph-"):
-		r.ps.Add(problem.CodeNetwork, n.Node, "Stop the Ceph daemons first, or move Ceph to another network.",
+		r.ps.Add(problem.CodeNetwork, n.Node, howto.Step("Stop the Ceph daemons first, or move Ceph to another network"),
 			"Ceph daemons are listening on %s", old)
 	}
 }
@@ -155,7 +155,7 @@ func (r *renumbering) checkListeners(n *renumberedNode, m addressMove) {
 		}
 	}
 	if len(others) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, n.Node, "Check the configuration of these programs, and restart them after renumbering.",
+		r.ps.Warn(problem.CodeLeftToDo, n.Node, howto.Step("Check the configuration of these programs, and restart them after renumbering"),
 			"these programs are listening on the old address %s: %s", m.old.Addr(), problem.AndList(others))
 	}
 }

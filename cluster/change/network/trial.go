@@ -74,7 +74,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 // warnOfPendingFile warns that a rollback leaves the changes waiting. Proxmox VE activates them at boot, without a trial.
 func (c *nodeChange) warnOfPendingFile(ps *problem.Problems) {
 	if c.Pending != nil && c.view.Facts.PVE != nil {
-		ps.Warn(problem.CodeLeftToDo, c.Node, "If the change is rolled back, fix or remove that file before you reboot.",
+		ps.Warn(problem.CodeLeftToDo, c.Node, howto.Step("If the change is rolled back, fix or remove that file before you reboot"),
 			"a rollback leaves %s in place, and Proxmox VE will apply that file at the next boot", PendingPath)
 	}
 }
@@ -154,7 +154,7 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		case conf.Totem.Transport != "knet":
 			remedy := howto.Join(howto.Step("Stop the cluster services on the node first", howto.Tool("stop", c.Node)),
 				howto.Step("Then repeat the change with --node "+c.Node+", and start the services again"))
-			ps.AddWith(problem.CodeNetwork, c.Node, remedy,
+			ps.Add(problem.CodeNetwork, c.Node, remedy,
 				"corosync uses this interface, and the %s transport cannot recover if an interface goes down", conf.Totem.Transport)
 			continue
 		case len(c.linksThatStay(links)) > 0:
@@ -165,7 +165,7 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		view.NoteLowest(p, left)
 		if !left.Quorate {
 			isAllAtRisk = true
-			ps.Warn(problem.CodeQuorum, c.Node, "Make the change during a maintenance window, or add a second link first.",
+			ps.Warn(problem.CodeQuorum, c.Node, howto.Step("Make the change during a maintenance window, or add a second link first"),
 				"corosync has no other link on this node, so all nodes will lose quorum if the interruption exceeds the token timeout")
 		}
 	}

@@ -105,7 +105,7 @@ func (a *adding) beginPlan(s AddSpec, notes problem.Problems, rollouts int) {
 
 	for _, link := range view.MonitoredLinks(a.v.EffectiveConfig()) {
 		if len(a.roll.members) > 1 && !slices.Contains(a.roll.linksAfter, link) {
-			a.plan.Notes.WarnWith(problem.CodeLinkDown, "", howto.Step("Check where the link is down", howto.Tool("status")),
+			a.plan.Notes.Warn(problem.CodeLinkDown, "", howto.Step("Check where the link is down", howto.Tool("status")),
 				"link %d is down between some members, so clusterctl will not wait for it to come up", link)
 		}
 	}
@@ -440,7 +440,7 @@ func (a *adding) unlistWhileRunning(c confChange, nodes []corosyncconf.Node) []n
 	c.reloadBack.Postcondition.Gone = idsOf(nodes)
 	if !a.v.HasDeviceVotes() && view.NeedsDeviceVotes(c.conf.Config(), a.roll.members) {
 		c.reloadBack.Postcondition.Quorate = false // it returns with the next act
-		a.plan.Notes.WarnWith(problem.CodeQuorum, "", howto.Step("To find out why it is not voting, run", howto.Tool("qdevice", "status")),
+		a.plan.Notes.Warn(problem.CodeQuorum, "", howto.Step("To find out why it is not voting, run", howto.Tool("qdevice", "status")),
 			"a rollback would cause a brief loss of quorum, because the quorum device is not voting on all members")
 	}
 	// Reload from the last member. That delays the exchange of expected votes until the new nodes have left.

@@ -158,10 +158,10 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	name := v.Conf.Config().Totem.ClusterName
 	switch {
 	case !v.HasOwnFile(f):
-		ps.AddWith(problem.CodeExists, f.Node, machine.HowToSetHostname(f),
+		ps.Add(problem.CodeExists, f.Node, machine.HowToSetHostname(f),
 			"another machine with this name is already a running member of cluster %s (node id %d)", name, n.ID)
 	case f.PVE != nil && !f.PVE.Mounted:
-		ps.AddWith(problem.CodePmxcfs, f.Node,
+		ps.Add(problem.CodePmxcfs, f.Node,
 			howto.Join(
 				howto.If("If an earlier join was interrupted, stop HA on the node and start pmxcfs in local mode before you try again",
 					howto.Shell("systemctl stop pve-ha-lrm pve-ha-crm"), howto.Shell("pmxcfs -l")),
@@ -169,7 +169,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 			),
 			"already in the nodelist of cluster %s, but pmxcfs is not running", name)
 	case v.CountsMember(n.ID) || f.Runtime != nil:
-		ps.AddWith(problem.CodeExists, f.Node,
+		ps.Add(problem.CodeExists, f.Node,
 			howto.Join(
 				howToSeeStatus(),
 				howto.Step("Use --if-missing to accept an existing member that matches the request"),
@@ -177,7 +177,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 			),
 			"already a member of cluster %s (node id %d)", name, n.ID)
 	default:
-		ps.AddWith(problem.CodeExists, f.Node,
+		ps.Add(problem.CodeExists, f.Node,
 			howto.Join(
 				howto.If("If the node's configuration is out of date, synchronize it", v.SyncCommand()),
 				howto.Step("Start the node", howto.Tool("start", f.Node)),
@@ -212,7 +212,7 @@ func PlaceAdded(
 		addrs := s.returningAddrs(ps, n, entry, facts[i], all, networks)
 		nodes[i] = corosyncconf.Node{Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: addrs}
 		if !pve.IsFormerMember(v, facts[i]) {
-			ps.Warn(problem.CodeReinstalled, n.Name, "",
+			ps.Warn(problem.CodeReinstalled, n.Name, howto.None,
 				"the node was reinstalled and will rejoin with its previous node id (%d) and %s",
 				entry.ID, problem.CountOf(entry.Votes, "vote"))
 		}
@@ -234,7 +234,7 @@ func warnOfLowestID(ps *problem.Problems, conf corosyncconf.Config, added []coro
 	}
 	for _, n := range added {
 		if !slices.ContainsFunc(conf.Nodes, func(old corosyncconf.Node) bool { return old.ID <= n.ID }) {
-			ps.Warn(problem.CodeBadID, n.Name, "To prefer another node, set auto_tie_breaker_node or the quorum device's tie_breaker.",
+			ps.Warn(problem.CodeBadID, n.Name, howto.Step("To prefer another node, set auto_tie_breaker_node or the quorum device's tie_breaker"),
 				"the node gets a lower id (%d) than all members; by default, the side with the lowest id wins an even split", n.ID)
 		}
 	}
@@ -264,7 +264,7 @@ func newIDPool(v *view.View, requested []machine.NodeSpec) *idPool {
 func (pool *idPool) assign(ps *problem.Problems, n machine.NodeSpec) uint32 {
 	if n.ID != 0 {
 		if owner := pool.owners[n.ID]; owner != "" {
-			ps.Add(problem.CodeDuplicate, n.Name, "Choose a different id, or omit the id to have one assigned automatically.",
+			ps.Add(problem.CodeDuplicate, n.Name, howto.Step("Choose a different id, or omit the id to have one assigned automatically"),
 				"node id %d is already used by %s", n.ID, owner)
 		}
 		return n.ID
@@ -272,7 +272,7 @@ func (pool *idPool) assign(ps *problem.Problems, n machine.NodeSpec) uint32 {
 
 	pool.highest++
 	if pool.highest > view.MaxKnetID {
-		ps.Add(problem.CodeBadID, n.Name, fmt.Sprintf("Specify an unused node id, as in %s,id=N.", n.Name),
+		ps.Add(problem.CodeBadID, n.Name, howto.Say(fmt.Sprintf("Specify an unused node id, as in %s,id=N.", n.Name)),
 			"the next node id (%d) exceeds the maximum that corosync supports", pool.highest)
 	}
 	return pool.highest

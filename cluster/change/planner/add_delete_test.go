@@ -480,7 +480,7 @@ func TestDeleteBesideDeadNodesNeedsQuorumAfterwards(t *testing.T) {
 		w.Lose("n5")
 		_, err := dryrun.Delete(n2, w.View(t))
 		ps := problem.ProblemsOf(err).Errors()
-		if len(ps) != 1 || ps[0].Code != problem.CodeQuorum || !slices.Contains(ps[0].HowTo().Lines(), "clusterctl delnode --offline n4 n5") {
+		if len(ps) != 1 || ps[0].Code != problem.CodeQuorum || !slices.Contains(ps[0].Remedy.Lines(), "clusterctl delnode --offline n4 n5") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -46,7 +46,7 @@ func TestAddSetsAsideWhatIsOfAnotherCluster(t *testing.T) {
 			n4.SetFile(node.ConfPath, strings.ReplaceAll(w.Machine("n1").File(node.ConfPath), "prod", "other"))
 			n4.SetFile(node.KeyPath, "another")
 			_, err := w.PlanAdd(t, "n4")
-			if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeOtherCluster || !strings.Contains(ps[0].Remedy, "--force") {
+			if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeOtherCluster || !strings.Contains(ps[0].Remedy.String(), "--force") {
 				t.Errorf("%v", err)
 			}
 			p, err := w.PlanSpec(t, planner.AddSpec{Force: true}, "n4")

@@ -59,7 +59,7 @@ func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 		return err
 	}
 	if len(losses) > 0 && losses[0].IsBrief {
-		return problem.Problems{problem.NewWith(problem.Error, problem.CodeQuorum, nodes[0].Label(), a.howToAfford(nodes[0]),
+		return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, nodes[0].Label(), a.howToAfford(nodes[0]),
 			"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))}
 	}
 

@@ -127,7 +127,7 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 		err = v.WriteNodeIDs(wanted)
 	}
 	if err != nil {
-		ps.Add(problem.CodeBadOption, "", "", "%v", err)
+		ps.Add(problem.CodeBadOption, "", howto.None, "%v", err)
 		return checkedEdit{}, ps
 	}
 
@@ -141,7 +141,7 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 	checkParkedKeepName(v, &ps, wanted.Config())
 	s.checkKey(v, &ps, wanted)
 	if keyFile := wanted.Config().Totem.KeyFile; keyFile != v.Conf.Config().Totem.KeyFile {
-		ps.Add(problem.CodeKeyElsewhere, "", "Change totem.keyfile manually on all nodes, then reload corosync.",
+		ps.Add(problem.CodeKeyElsewhere, "", howto.Step("Change totem.keyfile manually on all nodes, then reload corosync"),
 			"cannot change totem.keyfile: unable to verify that %s is identical on all nodes", keyFile)
 	}
 
@@ -238,7 +238,7 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 	connecting := lists.Filter(r.linksAfter, func(link int) bool { return slices.Contains(untouched, link) })
 	if len(lost) > 0 && len(connecting) == 0 && len(r.members) > 1 {
 		var ps problem.Problems
-		ps.AddWith(problem.CodeLinkDown, "",
+		ps.Add(problem.CodeLinkDown, "",
 			howto.Join(howto.Step("Repair the other links first"),
 				howto.Or("Alternatively, add a new link", howto.Tool("link", "add", "N", "CIDR"))),
 			"cannot remove %s: no other link currently connects all members", andLinks(lost))
@@ -348,7 +348,8 @@ func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		pacemaker.WarnOfNewClusterName(ps, v, is.ClusterName)
 	}
 	if is.RRPMode == "active" && was.RRPMode != "active" && node.OldestRelease(v.ReachedFacts()) == corosyncconf.V24 {
-		ps.Warn(problem.CodeVersion, "", "Use rrp_mode passive instead.", "rrp_mode active is not supported by the corosync project")
+		ps.Warn(problem.CodeVersion, "", howto.Step("Use rrp_mode passive instead"),
+			"rrp_mode active is not supported by the corosync project")
 	}
 }
 
@@ -370,7 +371,7 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 		checkDeviceChange(ps, c)
 		switch e := c.Effect; {
 		case c.Node:
-			ps.AddWith(problem.CodeDifferent, "",
+			ps.Add(problem.CodeDifferent, "",
 				howto.Join(howto.If("To add a node, run", howto.Tool("add", "NODE")),
 					howto.OrIf("To remove one, run", howto.Tool("delnode", "NODE"))),
 				"%s: nodes cannot be added or removed by editing corosync.conf", c.Words)
@@ -379,20 +380,20 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 			if c.Path == "totem.rrp_mode" {
 				remedy = "With corosync 3, use totem.link_mode instead."
 			}
-			ps.Add(problem.CodeVersion, "", remedy, "%s", text)
+			ps.Add(problem.CodeVersion, "", howto.Say(remedy), "%s", text)
 		case e <= corosyncconf.Reload:
 			if c.Remark != "" && !c.Twice {
-				ps.Warn(problem.CodeNeedsRestart, "", "", "%s", text)
+				ps.Warn(problem.CodeNeedsRestart, "", howto.None, "%s", text)
 			}
 		case e == corosyncconf.LinkReplace && !stopsAll:
-			ps.Warn(problem.CodeNeedsRestart, "", "",
+			ps.Warn(problem.CodeNeedsRestart, "", howto.None,
 				"%s: corosync cannot change an active link, so the link will be removed and added again", text)
 		case stopsAll:
 		case !s.Restart && e == corosyncconf.RollingRestart:
-			ps.Add(problem.CodeNeedsRestart, "", "Use --restart to restart the nodes one at a time.",
+			ps.Add(problem.CodeNeedsRestart, "", howto.Step("Use --restart to restart the nodes one at a time"),
 				"%s: this change requires a rolling restart of corosync", text)
 		case !s.Restart && e == corosyncconf.FullRestart:
-			ps.Add(problem.CodeNeedsRestart, "", howToAllowFullRestart,
+			ps.Add(problem.CodeNeedsRestart, "", howto.Say(howToAllowFullRestart),
 				"%s: this change requires stopping corosync on all nodes at the same time", text)
 		}
 	}
@@ -408,9 +409,9 @@ func checkNoWorse(v *view.View, ps *problem.Problems, wanted *corosyncconf.File)
 func reportNewFindings(ps *problem.Problems, old, wanted *corosyncconf.File, target corosyncconf.Target) {
 	for _, f := range corosyncconf.Worse(old, wanted, target) {
 		if f.Severity == corosyncconf.Bad {
-			ps.Add(problem.CodeConfigInvalid, "", f.Remedy, "%s: %s", f.Code, f.Message)
+			ps.Add(problem.CodeConfigInvalid, "", howto.Say(f.Remedy), "%s: %s", f.Code, f.Message)
 		} else if f.Code != corosyncconf.CodeTwoNodeGuests { // the plan warns of RiskGuestsTwice
-			ps.Warn(problem.CodeConfigInvalid, "", f.Remedy, "%s: %s", f.Code, f.Message)
+			ps.Warn(problem.CodeConfigInvalid, "", howto.Say(f.Remedy), "%s: %s", f.Code, f.Message)
 		}
 	}
 }

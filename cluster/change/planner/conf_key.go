@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -41,7 +42,7 @@ func (s ConfSpec) checkKey(v *view.View, ps *problem.Problems, wanted *corosyncc
 		return
 	}
 	if owners := lists.Filter(v.Names(), func(name string) bool { return v.Node(name).Facts.Key.Exists }); len(owners) > 0 {
-		ps.Warn(problem.CodeKeyExists, "", "",
+		ps.Warn(problem.CodeKeyExists, "", howto.None,
 			"the unused authkey on %s will be replaced, because the nodes do not all have the same key", problem.NamesOrCount(owners))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // The ids that corosync derives from addresses are too high for knet, so the move to knet replaces them. All nodes are stopped
@@ -41,7 +42,7 @@ func chooseKnetIDs(ps *problem.Problems, v *view.View, wanted *corosyncconf.File
 		}
 	}
 	if len(ids) > 0 {
-		ps.Warn(problem.CodeNeedsRestart, "", "Update any scripts that use the old node ids.",
+		ps.Warn(problem.CodeNeedsRestart, "", howto.Step("Update any scripts that use the old node ids"),
 			"knet supports only node ids up to %d, so %s", view.MaxKnetID, problem.AndList(changes))
 	}
 	return ids

@@ -114,7 +114,7 @@ func TestConfRefusesWhatAnotherReleaseHas(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	s := clustertest.SetPath(t, "totem.rrp_mode", "passive")
 	_, err := dryrun.ChangeConf(s, w.View(t))
-	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.Contains(ps[0].Remedy, "totem.link_mode") {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.Contains(ps[0].Remedy.String(), "totem.link_mode") {
 		t.Errorf("%v", err)
 	}
 	s.Force = true

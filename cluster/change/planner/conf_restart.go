@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // planRollingConf plans a configuration that needs a restart of each node. All nodes
@@ -75,7 +76,7 @@ func (r *rollout) checkRestartsAfterReload(conf *corosyncconf.File) error {
 	reloaded := r.tryReload(r.forecast(), conf, nil).after
 	for _, m := range r.members {
 		if left := r.tallyAfterStop(reloaded, m.ID); !left.Quorate {
-			return problem.Problems{problem.NewWith(problem.Error, problem.CodeQuorum, m.Name, howToRegainVotes(r.view),
+			return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, m.Name, howToRegainVotes(r.view),
 				"this change resets the expected votes, so restarting the node would cause a loss of quorum (%d of %d votes left, %d required)",
 				left.Votes, left.Expected, left.Quorum)}
 		}
@@ -168,7 +169,7 @@ func checkAllTakePart(ps *problem.Problems, v *view.View) []*view.Node {
 			*ps = append(*ps, p)
 			continue
 		case !view.IsActive(n):
-			ps.Add(problem.CodeNoRunning, n.Name, "Start the node first, or remove it from the cluster.",
+			ps.Add(problem.CodeNoRunning, n.Name, howto.Step("Start the node first, or remove it from the cluster"),
 				"corosync is not running, but this change requires it to be running on all nodes")
 		}
 		nodes = append(nodes, n)

@@ -46,7 +46,7 @@ func (s CreateSpec) Check() problem.Problems {
 		if machine.IsAddress(s.Name) {
 			remedy = howto.Join(howto.Step("Specify the cluster name before the nodes"), remedy)
 		}
-		ps.AddWith(problem.CodeBadName, "", remedy, "invalid cluster name %q", s.Name)
+		ps.Add(problem.CodeBadName, "", remedy, "invalid cluster name %q", s.Name)
 	}
 
 	s.checkChoices(&ps)
@@ -58,7 +58,7 @@ func (s CreateSpec) Check() problem.Problems {
 	}
 
 	if len(s.Nodes) > 0 && votes == 0 {
-		ps.Add(problem.CodeBadVotes, "", "Give at least one node a vote.",
+		ps.Add(problem.CodeBadVotes, "", howto.Step("Give at least one node a vote"),
 			"no node has a vote, so the cluster could never be quorate")
 	}
 	return ps
@@ -68,7 +68,7 @@ func (s CreateSpec) Check() problem.Problems {
 func (s CreateSpec) checkChoices(ps *problem.Problems) {
 	oneOf := func(option, value string, allowed ...string) {
 		if !slices.Contains(allowed, value) {
-			ps.Add(problem.CodeBadOption, "", "Use "+problem.OrList(allowed)+".", "invalid value %q for --%s", value, option)
+			ps.Add(problem.CodeBadOption, "", howto.Say("Use "+problem.OrList(allowed)+"."), "invalid value %q for --%s", value, option)
 		}
 	}
 
@@ -90,7 +90,7 @@ func (s CreateSpec) checkCanEncrypt(ps *problem.Problems, facts []*node.Facts) {
 	if node.OldestRelease(facts) == corosyncconf.V24 || cmp.Or(s.Transport, "knet") == "knet" || s.CryptoCipher == "none" {
 		return
 	}
-	ps.AddWith(problem.CodeVersion, "", howto.Join(
+	ps.Add(problem.CodeVersion, "", howto.Join(
 		howto.Step("Use the knet transport"),
 		howto.Or("To run without encryption, add --crypto-cipher none, or set totem.secauth to off in a cluster file")),
 		"corosync 3 can neither encrypt nor authenticate its traffic with transport %s", s.Transport)
@@ -99,30 +99,31 @@ func (s CreateSpec) checkCanEncrypt(ps *problem.Problems, facts []*node.Facts) {
 // checkOptions checks the ranges of numbers, and options that exclude each other.
 func (s CreateSpec) checkOptions(ps *problem.Problems) {
 	if s.CryptoCipher != "none" && s.CryptoHash == "none" {
-		ps.Add(problem.CodeBadOption, "", "Choose a hash such as sha256, or use --crypto-cipher none to disable encryption.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Choose a hash such as sha256, or use --crypto-cipher none to disable encryption"),
 			"--crypto-hash none cannot be used with encryption")
 	}
 	if s.Token != 0 && s.Token < 30 {
 		ps.Add(problem.CodeBadOption, "",
-			"Use at least 30 ms (the default is 3000 ms since corosync 3.1, and 1000 ms in earlier versions).",
+			howto.Step("Use at least 30 ms (the default is 3000 ms since corosync 3.1, and 1000 ms in earlier versions)"),
 			"--token %d is too short", s.Token)
 	}
 	if c := s.TokenCoefficient; c != nil && (*c < 0 || *c > math.MaxInt32) {
-		ps.Add(problem.CodeBadOption, "", "Specify a value in milliseconds, for example 125.", "--token-coefficient %d is out of range", *c)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify a value in milliseconds, for example 125"),
+			"--token-coefficient %d is out of range", *c)
 	}
 	if s.Pacemaker && s.NoStart {
-		ps.Add(problem.CodeBadOption, "", "Omit one of the two options.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Omit one of the two options"),
 			"--pacemaker and --no-start cannot be used together")
 	}
 	if s.TwoNode == "yes" && len(s.Nodes) != 2 {
-		ps.Add(problem.CodeBadOption, "", "Use --two-node auto instead.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use --two-node auto instead"),
 			"--two-node yes requires exactly 2 nodes, but the cluster would have %s", problem.CountOf(len(s.Nodes), "node"))
 	}
 
 	for _, link := range slices.Sorted(maps.Keys(s.Priorities)) {
 		prio := s.Priorities[link]
 		if prio < 0 || prio > 255 {
-			ps.Add(problem.CodeBadLink, "", "Use a priority from 0 to 255 (the link with the highest priority is preferred).",
+			ps.Add(problem.CodeBadLink, "", howto.Step("Use a priority from 0 to 255 (the link with the highest priority is preferred)"),
 				"link %d: priority %d is out of range", link, prio)
 		}
 	}
@@ -194,7 +195,7 @@ func (s CreateSpec) forCorosyncOf(ps *problem.Problems, facts []*node.Facts) Cre
 func (s CreateSpec) forCorosync3(ps *problem.Problems) CreateSpec {
 	s.Transport = cmp.Or(s.Transport, "knet")
 	if s.RRPMode != "" {
-		ps.Add(problem.CodeVersion, "", "With corosync 3, use --link-mode to control how multiple links are used.",
+		ps.Add(problem.CodeVersion, "", howto.Step("With corosync 3, use --link-mode to control how multiple links are used"),
 			"--rrp-mode is only supported by corosync 2")
 	}
 	if s.Transport == "knet" {
@@ -205,7 +206,7 @@ func (s CreateSpec) forCorosync3(ps *problem.Problems) CreateSpec {
 	s.CryptoHash = "none"
 	for _, link := range s.linkNumbers() {
 		if link != 0 {
-			ps.Add(problem.CodeVersion, "", "Use --transport knet if you need multiple links.",
+			ps.Add(problem.CodeVersion, "", howto.Step("Use --transport knet if you need multiple links"),
 				"cannot use link %d: corosync 3 supports only link 0 with transport %s", link, s.Transport)
 		}
 	}
@@ -213,7 +214,9 @@ func (s CreateSpec) forCorosync3(ps *problem.Problems) CreateSpec {
 }
 
 func (s CreateSpec) forCorosync2(ps *problem.Problems) CreateSpec {
-	refuse := func(remedy, format string, args ...any) { ps.Add(problem.CodeVersion, "", remedy, format, args...) }
+	refuse := func(remedy, format string, args ...any) {
+		ps.Add(problem.CodeVersion, "", howto.Say(remedy), format, args...)
+	}
 
 	s.Transport = cmp.Or(s.Transport, "udpu")
 	if s.Transport == "knet" {
@@ -236,7 +239,7 @@ func (s CreateSpec) forCorosync2(ps *problem.Problems) CreateSpec {
 	case s.RRPMode == "none":
 		refuse("Use --rrp-mode passive instead.", "--rrp-mode none cannot be used with two rings, which require passive or active mode")
 	case s.RRPMode == "active":
-		ps.Warn(problem.CodeVersion, "", "Use --rrp-mode passive instead.",
+		ps.Warn(problem.CodeVersion, "", howto.Step("Use --rrp-mode passive instead"),
 			"--rrp-mode active is not supported by the corosync project")
 	}
 
@@ -265,13 +268,13 @@ func (s *CreateSpec) adaptToPVE(ps *problem.Problems, facts []*node.Facts) {
 	// With corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire.
 	s.TokenCoefficient = cmp.Or(s.TokenCoefficient, new(pve.TokenCoefficient))
 	if s.NoStart {
-		ps.Add(problem.CodeBadOption, "", "Omit --no-start.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Omit --no-start"),
 			"--no-start is not supported on Proxmox VE: pmxcfs needs corosync running to import the configuration")
 	}
 }
 
 func warnOfMulticast(ps *problem.Problems, name string) {
-	ps.Warn(problem.CodeMulticastName, "", "Make sure that no other cluster on the same networks has this name.",
+	ps.Warn(problem.CodeMulticastName, "", howto.Step("Make sure that no other cluster on the same networks has this name"),
 		"the multicast address is derived from the cluster name, so another cluster named %s would interfere with this one",
 		name)
 }
@@ -290,7 +293,7 @@ func (s CreateSpec) checkFree(ps *problem.Problems, f *node.Facts) {
 				howto.Or("Use --if-missing to accept an existing cluster that matches the request"),
 				howto.Or("Use --force to replace a stopped cluster (its files are renamed to .bak)"))
 		}
-		ps.AddWith(problem.CodeExists, f.Node, remedy, "cluster %s already exists (configured in %s)", own, node.ConfPath)
+		ps.Add(problem.CodeExists, f.Node, remedy, "cluster %s already exists (configured in %s)", own, node.ConfPath)
 		return
 	}
 	checkUnused(ps, f, "", s.Force, s.isEncrypted())
@@ -320,19 +323,19 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 	own, live := ClusterOf(f)
 	switch {
 	case f.Conf.Exists && f.Conf.IsDefault():
-		ps.Warn(problem.CodeOtherCluster, f.Node, "", "the default corosync.conf will be renamed to corosync.conf.bak")
+		ps.Warn(problem.CodeOtherCluster, f.Node, howto.None, "the default corosync.conf will be renamed to corosync.conf.bak")
 	case !f.Conf.Exists:
 	case live > 0:
-		ps.Add(problem.CodeLiveMember, f.Node, "Remove the node from that cluster first.",
+		ps.Add(problem.CodeLiveMember, f.Node, howto.Step("Remove the node from that cluster first"),
 			"already running as a member of cluster %s with %s", own, problem.CountOf(live, "other node"))
 	case force:
-		ps.Warn(problem.CodeOtherCluster, f.Node, "",
+		ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
 			"the existing configuration for cluster %s will be renamed to %s.bak", own, node.ConfPath)
 	case own == ours:
-		ps.Add(problem.CodeOtherCluster, f.Node, "Use --force to replace the old files (they are renamed to .bak).",
+		ps.Add(problem.CodeOtherCluster, f.Node, howto.Step("Use --force to replace the old files (they are renamed to .bak)"),
 			"the node already has %s for cluster %s, but is not in the cluster's nodelist", node.ConfPath, own)
 	default:
-		ps.AddWith(problem.CodeOtherCluster, f.Node,
+		ps.Add(problem.CodeOtherCluster, f.Node,
 			howto.Join(howto.Step("Remove the node from that cluster first"),
 				howto.Or("Alternatively, use --force to replace its files (they are renamed to .bak)")),
 			"%s belongs to another cluster (%s)", node.ConfPath, own)
@@ -344,9 +347,9 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 
 	switch {
 	case force:
-		ps.Warn(problem.CodeKeyExists, f.Node, "", "the existing authkey will be renamed to %s.bak", node.KeyPath)
+		ps.Warn(problem.CodeKeyExists, f.Node, howto.None, "the existing authkey will be renamed to %s.bak", node.KeyPath)
 	case own == "":
-		ps.Add(problem.CodeKeyExists, f.Node, "Use --force to rename the existing authkey to .bak and continue.",
+		ps.Add(problem.CodeKeyExists, f.Node, howto.Step("Use --force to rename the existing authkey to .bak and continue"),
 			"an authkey already exists at %s", node.KeyPath)
 	}
 }

@@ -68,7 +68,7 @@ func csync2HostsToRemove(
 ) (remove []csync2.Host, ps problem.Problems) {
 	hosts, err := v.Csync2Hosts(n.Facts)
 	if err != nil {
-		ps.Add(problem.CodeCsync2, n.Name, "Fix the csync2 configuration on the node.",
+		ps.Add(problem.CodeCsync2, n.Name, howto.Step("Fix the csync2 configuration on the node"),
 			"cannot check whether csync2 still lists a removed node: %v", err)
 	}
 
@@ -90,12 +90,12 @@ func csync2HostsToRemove(
 
 		switch {
 		case !isGone || isStaying:
-			ps.AddWith(problem.CodeCsync2, n.Name,
+			ps.Add(problem.CodeCsync2, n.Name,
 				howto.Join(howto.Say(remedy),
 					howto.If("If the host is not a removed node, add it back after the authkey has been rotated")),
 				"csync2 synchronizes cluster files with %q, which may be a removed node", h.Name)
 		case !n.Facts.Csync2.CanRemove(h):
-			ps.Add(problem.CodeCsync2, n.Name, remedy,
+			ps.Add(problem.CodeCsync2, n.Name, howto.Say(remedy),
 				"csync2 lists the removed node %q in a file that clusterctl cannot edit", h.Name)
 		default:
 			remove = append(remove, h)

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
@@ -132,7 +133,7 @@ func planRemovalAsAsked(s DeleteSpec, v *view.View, separates bool) (*node.Plan,
 		if err := notes.Err(); err != nil {
 			return nil, err
 		}
-		p.Notes.Warn(problem.CodeQuorum, "", "", "the cluster will lose quorum during the removal (%d of %d votes, %d required)",
+		p.Notes.Warn(problem.CodeQuorum, "", howto.None, "the cluster will lose quorum during the removal (%d of %d votes, %d required)",
 			lowest.Votes, lowest.Expected, lowest.Quorum)
 	}
 	return p, nil
@@ -143,7 +144,7 @@ func planPurge(left []string, s DeleteSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
 	if len(left) < len(s.Nodes) {
-		ps.Add(problem.CodeBadOption, "", "Run delnode separately for current nodes and for nodes that were already removed.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Run delnode separately for current nodes and for nodes that were already removed"),
 			"cannot purge former nodes (%s) and remove other nodes in the same command", problem.AndList(left))
 	}
 

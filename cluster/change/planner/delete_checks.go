@@ -22,7 +22,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	for _, name := range s.Nodes {
 		if len(pve.FormerNodes(v, []string{name})) > 0 {
 			remedy := howto.If("To delete the node's leftover data from the cluster, run", howto.Tool("delnode", "--purge", name))
-			ps.AddWith(problem.CodeNoSuchNode, name, remedy, "no such node (already removed from the cluster)")
+			ps.Add(problem.CodeNoSuchNode, name, remedy, "no such node (already removed from the cluster)")
 			continue
 		}
 
@@ -34,7 +34,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 
 		n := &v.Nodes[i]
 		if slices.Contains(leaving, n) {
-			ps.Add(problem.CodeDuplicate, name, "Specify each node only once.", "node specified more than once")
+			ps.Add(problem.CodeDuplicate, name, howto.Step("Specify each node only once"), "node specified more than once")
 			continue
 		}
 
@@ -60,7 +60,7 @@ func checkNoRivalLeft(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	for _, n := range unread {
 		isUp := v.StateOf(n) == view.Unreadable && view.NodeProblem(n.Name, n.Err).Code != problem.CodeHostKey
 		if isUp && v.QuorumModel().CouldHaveQuorum(view.NamesOf(unread), false) {
-			ps.AddWith(problem.CodeSecondQuorum, n.Name,
+			ps.Add(problem.CodeSecondQuorum, n.Name,
 				howto.Join(howto.Step("Power off the node first"), howto.OrIf("If you know that corosync is stopped there, use --force")),
 				"the node is up, and could keep running as a second cluster with a quorum of its own")
 		}
@@ -91,7 +91,7 @@ func howToRemoveCleanly(leaving []*view.Node) howto.Remedy {
 func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving []*view.Node, s DeleteSpec) {
 	if n.IsRead() {
 		if s.Offline {
-			ps.AddWith(problem.CodeOnline, n.Name, howToRemoveCleanly(leaving),
+			ps.Add(problem.CodeOnline, n.Name, howToRemoveCleanly(leaving),
 				"the node is reachable, so it can be stopped and removed cleanly")
 		}
 		return
@@ -110,12 +110,12 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 			warnOfRunningMachine(v, ps, n, s.Force)
 			return
 		}
-		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf("If you cannot fix this, power off the node and then remove it")))
+		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf("If you cannot fix this, power off the node and then remove it")))
 	case view.Stopped, view.Unreachable:
 		if s.Offline {
 			return
 		}
-		p.SetHowTo(howToBringBack(v, n.Name))
+		p.SetRemedy(howToBringBack(v, n.Name))
 	}
 	*ps = append(*ps, p)
 }
@@ -123,7 +123,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 // warnOfRunningMachine warns that a node which is said to be dead is up. That is a harm if it may be running resources or
 // guests, which would then run twice. A machine with another host key has been reinstalled.
 func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node, force bool) {
-	p := problem.NewWith(problem.Warning, problem.CodeOnline, n.Name, howto.Step("Power off the node"),
+	p := problem.New(problem.Warning, problem.CodeOnline, n.Name, howto.Step("Power off the node"),
 		"the node is up, and corosync may still be running on it")
 	hasWorkload := v.IsPVE() || slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs)
 	isReinstalled := view.NodeProblem(n.Name, n.Err).Code == problem.CodeHostKey
@@ -141,15 +141,15 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 	switch {
 	case len(leaving) == len(v.Names()):
 		destroy := howto.Tool("destroy", v.Conf.Config().Totem.ClusterName)
-		ps.AddWith(problem.CodeLast, "", howto.If("To destroy the whole cluster, run", destroy),
+		ps.Add(problem.CodeLast, "", howto.If("To destroy the whole cluster, run", destroy),
 			"cannot remove the last node of a cluster")
 	case !slices.ContainsFunc(v.Nodes, staysAndAnswers):
-		ps.Add(problem.CodeLast, "", "Restore access to at least one of the remaining nodes first.",
+		ps.Add(problem.CodeLast, "", howto.Step("Restore access to at least one of the remaining nodes first"),
 			"none of the remaining nodes is reachable")
 	case !slices.ContainsFunc(v.Nodes, staysAndVotes):
 		staying := v.Nodes[slices.IndexFunc(v.Nodes, staysAndAnswers)]
 		giveVote := howto.Tool("conf", "set", "nodelist.node["+staying.Name+"].quorum_votes", "1")
-		ps.AddWith(problem.CodeLast, "", howto.Step("First give one of them a vote", giveVote),
+		ps.Add(problem.CodeLast, "", howto.Step("First give one of them a vote", giveVote),
 			"none of the remaining nodes has a vote, so the cluster could never have quorum")
 	}
 }
@@ -180,9 +180,9 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 	for _, p := range found {
 		switch {
 		case p.Code == problem.CodeNotQuorate && forceHelps:
-			p.SetHowTo(howto.Join(p.HowTo(), howto.Or("Use --force to continue without quorum")))
+			p.SetRemedy(howto.Join(p.Remedy, howto.Or("Use --force to continue without quorum")))
 		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
-			p.SetHowTo(howto.Join(
+			p.SetRemedy(howto.Join(
 				howto.Step("Restore the network connection between the partitions"),
 				howto.Or("Alternatively, stop corosync on the nodes that are leaving",
 					howto.Tool(append([]string{"stop"}, view.NamesOf(leaving)...)...)),
@@ -228,7 +228,7 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 					howto.Step("Before the node's next boot, remove any guests that now belong to other nodes from its /etc/pve/local directory"),
 				)
 			}
-			ps.WarnWith(problem.CodeOffline, n.Name, remedy,
+			ps.Warn(problem.CodeOffline, n.Name, remedy,
 				"the node will be removed from the nodelist without being stopped, and must not come back online with its old cluster files")
 			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
@@ -239,7 +239,7 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 func checkRemoval(s DeleteSpec, v *view.View) ([]*view.Node, problem.Problems, error) {
 	var ps problem.Problems
 	if s.Purge && !v.IsPVE() {
-		ps.Add(problem.CodeBadOption, "", "Omit --purge.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Omit --purge"),
 			"--purge only applies to Proxmox VE clusters")
 	}
 
@@ -291,7 +291,7 @@ func stayingMembers(v *view.View, leaving []*view.Node) []*view.Node {
 // refuseUnreachableMember refuses to treat a node as dead while the other nodes see it as a member. They need a few seconds to
 // notice a failure. otherwise is the remedy for a node that really is running.
 func refuseUnreachableMember(ps *problem.Problems, name, otherwise string) {
-	ps.AddWith(problem.CodeLiveMember, name,
+	ps.Add(problem.CodeLiveMember, name,
 		howto.Join(howto.If("If the node has only just gone down, wait until the other nodes have noticed, and try again"),
 			howto.Say(otherwise).AsAlternative("")),
 		"the node is unreachable, but may still be running: the other nodes see it as a member")

@@ -118,7 +118,7 @@ func (d *deleting) refuseBesideTieBreaker(name string) error {
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeQuorum, name, remedy,
+	ps.Add(problem.CodeQuorum, name, remedy,
 		"with auto_tie_breaker enabled, removing this node's vote would make the remaining node lose quorum briefly")
 	return ps
 }
@@ -156,7 +156,7 @@ func (d *deleting) refuseForQuorum(left quorum.Tally) error {
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeQuorum, "", remedy,
+	ps.Add(problem.CodeQuorum, "", remedy,
 		"the cluster would lose quorum without %s (%d of %d votes left, %d required)",
 		problem.AndList(leaving), left.Votes, left.Expected, left.Quorum)
 	return ps

@@ -63,7 +63,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	}
 
 	for _, n := range view.ParkedIn(v.Conf) {
-		ps.WarnWith(problem.CodeParked, n.Label(),
+		ps.Warn(problem.CodeParked, n.Label(),
 			howto.If("To remove the node's cluster configuration too, separate it first", howto.Tool("separate", n.Label())),
 			"the node is parked and will keep its cluster configuration")
 	}
@@ -72,7 +72,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	verdict.Check(&ps, v, stop)
 	pve.CheckDestroy(v, &ps)
 	if len(names) == 0 {
-		ps.Add(problem.CodeNoCluster, "", "Use -H to specify a node of the cluster.",
+		ps.Add(problem.CodeNoCluster, "", howto.Step("Use -H to specify a node of the cluster"),
 			"no reachable node has the cluster configuration")
 	}
 	if err := ps.Err(); err != nil {
@@ -113,10 +113,10 @@ func checkClusterName(v *view.View, ps *problem.Problems, name string) bool {
 	case name:
 		return true
 	case "":
-		ps.Add(problem.CodeBadName, "", "To destroy this cluster, pass an empty string ('') as the name.",
+		ps.Add(problem.CodeBadName, "", howto.Step("To destroy this cluster, pass an empty string ('') as the name"),
 			"the cluster on %s has no name", nodes)
 	default:
-		ps.Add(problem.CodeBadName, "", "Check the name, or use -H to specify a node of the cluster you want to destroy.",
+		ps.Add(problem.CodeBadName, "", howto.Step("Check the name, or use -H to specify a node of the cluster you want to destroy"),
 			"the cluster on %s is named %q, not %q", nodes, own, name)
 	}
 	return false
@@ -128,7 +128,7 @@ func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
 	var former []*node.Facts
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts != nil && v.CanReturn(*n.Conf, n.Facts) {
-			ps.Warn(problem.CodeReinstalled, n.Name, "",
+			ps.Warn(problem.CodeReinstalled, n.Name, howto.None,
 				"skipping this node: it has neither the cluster's corosync.conf nor its authkey")
 			former = append(former, n.Facts)
 		}
@@ -147,10 +147,10 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		if s.Offline {
 			warnOfRunningMachine(v, ps, n, false)
 		}
-		p.SetHowTo(howto.Join(p.HowTo(), howto.OrIf("If you cannot fix this, power off the node and try again")))
+		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf("If you cannot fix this, power off the node and try again")))
 	case view.Stopped, view.Unreachable:
-		if p.Code == problem.CodeUnreachable || p.Code == problem.CodeNotTheNode || p.HowTo() == howto.None {
-			p.SetHowTo(howto.Join(
+		if p.Code == problem.CodeUnreachable || p.Code == problem.CodeNotTheNode || p.Remedy == howto.None {
+			p.SetRemedy(howto.Join(
 				howto.Step("Bring the node back online"),
 				howto.OrIf("If the node has failed permanently, skip it", howto.Tool("destroy", s.Name, "--offline")),
 			))
@@ -161,7 +161,7 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		*ps = append(*ps, p)
 		return
 	}
-	ps.WarnWith(problem.CodeOffline, n.Name,
+	ps.Warn(problem.CodeOffline, n.Name,
 		howto.Join(howto.Step("Make sure that the node is powered off"), howToDestroyLater(n.Name, s.Name)),
 		"skipping this node: it will keep its cluster configuration and may still be running resources")
 }
@@ -218,7 +218,7 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 }
 
 // LeftAfterDestroy lists what only the admin can do after the plan of Destroy was carried out.
-func LeftAfterDestroy(p *node.Plan, v *view.View, complete problem.CompleteCommand) []howto.Remedy {
+func LeftAfterDestroy(p *node.Plan, v *view.View, complete howto.CompleteCommand) []howto.Remedy {
 	var left []howto.Remedy
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil {

@@ -33,13 +33,13 @@ type DeviceSpec struct {
 func (s DeviceSpec) Check() error {
 	var ps problem.Problems
 	if !slices.Contains([]string{"ffsplit", "lms"}, s.Algorithm) {
-		ps.Add(problem.CodeBadOption, "", "Use ffsplit or lms.", "invalid value %q for --algorithm", s.Algorithm)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use ffsplit or lms"), "invalid value %q for --algorithm", s.Algorithm)
 	}
 	if !slices.Contains([]string{"required", "on", "off"}, s.TLS) {
-		ps.Add(problem.CodeBadOption, "", "Use required, on or off.", "invalid value %q for --tls", s.TLS)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use required, on or off"), "invalid value %q for --tls", s.TLS)
 	}
 	if strings.ContainsAny(s.Address, "@/ \t\n") {
-		ps.Add(problem.CodeBadOption, "", "Specify an IP address or a host name.", "invalid value %q for --address", s.Address)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify an IP address or a host name"), "invalid value %q for --address", s.Address)
 	}
 	return ps.Err()
 }
@@ -160,7 +160,7 @@ func (s DeviceSpec) planMissing(
 func (s DeviceSpec) checkSameDevice(ps *problem.Problems, v *view.View) {
 	compare := func(setting, have, want string) {
 		if have != want {
-			ps.AddWith(problem.CodeDifferent, "",
+			ps.Add(problem.CodeDifferent, "",
 				howto.Join(
 					howto.Step("Specify the settings of the existing quorum device"),
 					howto.Or("Alternatively, remove the existing device first", howto.Tool("qdevice", "remove")),
@@ -322,7 +322,7 @@ func (r *rollout) noteDeviceUse() {
 	partition := quorumcheck.AssumePartition(conf, r.members)
 	with, without := partition.CountSurvivableNodes(), partition.WithoutDevice().CountSurvivableNodes()
 	if without == 0 {
-		r.plan.Notes.Warn(problem.CodeDevice, "", "",
+		r.plan.Notes.Warn(problem.CodeDevice, "", howto.None,
 			"with the quorum device, the cluster can tolerate the loss of %s, but only while the arbiter is up", problem.CountOf(with, "node"))
 	}
 }

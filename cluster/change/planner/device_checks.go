@@ -19,25 +19,25 @@ import (
 func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 	conf := v.Conf.Config()
 	if d := conf.Quorum.Device; d != nil {
-		ps.AddWith(problem.CodeExists, "", howto.Step("To replace the device, remove it first", howto.Tool("qdevice", "remove")),
+		ps.Add(problem.CodeExists, "", howto.Step("To replace the device, remove it first", howto.Tool("qdevice", "remove")),
 			"the cluster already has a quorum device (%s)", cmp.Or(d.Host, "no host configured"))
 		return
 	}
 
 	switch name := conf.Totem.ClusterName; {
 	case name == "":
-		ps.AddWith(problem.CodeConfigInvalid, "",
+		ps.Add(problem.CodeConfigInvalid, "",
 			howto.Step("Set a cluster name", howto.Tool("conf", "set", "totem.cluster_name", "NAME", "--restart")),
 			"the cluster has no name, but corosync-qnetd requires one")
 	case strings.ContainsAny(name, `,+="/`):
-		ps.AddWith(problem.CodeConfigInvalid, "",
+		ps.Add(problem.CodeConfigInvalid, "",
 			howto.Step("Rename the cluster", howto.Tool("conf", "set", "totem.cluster_name", "NAME", "--restart")),
 			"the cluster name %q contains characters that are not allowed in a certificate", name)
 	}
 
 	for _, n := range conf.Nodes {
 		if n.Votes != 1 {
-			ps.AddWith(problem.CodeDevice, n.Label(),
+			ps.Add(problem.CodeDevice, n.Label(),
 				howto.Step("Give the node one vote",
 					howto.Tool("conf", "set", fmt.Sprintf("nodelist.node[%s].quorum_votes", n.Label()), "1")),
 				"the node has %s, but a quorum device requires exactly one vote per node", problem.CountOf(n.Votes, "vote"))
@@ -45,7 +45,7 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 	}
 
 	if len(conf.Nodes) < 2 {
-		ps.AddWith(problem.CodeDevice, "", howto.Step("Add a second node first", howto.Tool("add", "NODE")),
+		ps.Add(problem.CodeDevice, "", howto.Step("Add a second node first", howto.Tool("add", "NODE")),
 			"a single-node cluster does not benefit from a quorum device: quorum would require both the node and the device")
 	}
 
@@ -56,16 +56,16 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 			return view.IsActive(&n) && slices.Contains(n.Facts.Runtime.Quorum.Flags, flag.name)
 		}
 		if slices.ContainsFunc(v.Nodes, runsWithFlag) {
-			ps.AddWith(problem.CodeDevice, "",
+			ps.Add(problem.CodeDevice, "",
 				howto.Step("Remove the option and restart corosync", howto.Tool("conf", "unset", "quorum."+flag.key, "--restart")),
 				"corosync is running with %s, which is incompatible with a quorum device", flag.key)
 		}
 	}
 
 	if s.Algorithm == "ffsplit" && len(conf.Nodes)%2 == 1 {
-		severity := ps.WarnWith
+		severity := ps.Warn
 		if !s.Force {
-			severity = ps.AddWith
+			severity = ps.Add
 		}
 		severity(problem.CodeDevice, "",
 			howto.Join(howto.Step("Use --algorithm lms or add another node"), howto.Or("Use --force to add the quorum device anyway")),
@@ -79,7 +79,7 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	host := s.Host.Name
 	for _, f := range v.ReachedFacts() {
 		if view.IsSameMachine(f, q.Facts) {
-			ps.Add(problem.CodeDevice, host, "Use a machine outside the cluster.",
+			ps.Add(problem.CodeDevice, host, howto.Step("Use a machine outside the cluster"),
 				"this machine is cluster node %s, so the arbiter would fail together with that node", f.Node)
 			return
 		}
@@ -89,7 +89,7 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 		*ps = append(*ps, view.NodeProblem(host, q.Facts.Unread()))
 	}
 	if !q.Installed {
-		ps.AddWith(problem.CodeNotInstalled, host,
+		ps.Add(problem.CodeNotInstalled, host,
 			howto.Step("Install the package on the arbiter", howto.Shell(machine.InstallHint(q.Facts.OS, "corosync-qnetd"))),
 			"corosync-qnetd is not installed")
 		return
@@ -98,14 +98,14 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	s.checkQnetdStart(ps, q)
 	switch {
 	case q.TLS == "Unsupported" && s.TLS == "required":
-		ps.AddWith(problem.CodeDevice, host,
+		ps.Add(problem.CodeDevice, host,
 			howto.Join(
 				howto.Step("On the arbiter, add '-s on' to COROSYNC_QNETD_OPTIONS and restart corosync-qnetd"),
 				howto.Or("Alternatively, use --tls off to connect without TLS"),
 			),
 			"corosync-qnetd is running with TLS disabled")
 	case q.TLS == "Required" && s.TLS == "off":
-		ps.Add(problem.CodeDevice, host, "Omit --tls off.",
+		ps.Add(problem.CodeDevice, host, howto.Step("Omit --tls off"),
 			"corosync-qnetd accepts only TLS connections")
 	}
 	s.checkNamesake(ps, v, q)
@@ -126,22 +126,22 @@ func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 			remedy = howto.Join(howto.Step("First create the certificate database on the arbiter",
 				howto.Shell("corosync-qnetd-certutil -i")), remedy)
 		}
-		ps.AddWith(problem.CodeDevice, host, remedy, "corosync-qnetd is not responding and cannot be started through systemd")
+		ps.Add(problem.CodeDevice, host, remedy, "corosync-qnetd is not responding and cannot be started through systemd")
 	case hasLostDatabase && (q.NoUnit || len(q.Clusters) > 0):
-		ps.AddWith(problem.CodeDevice, host,
+		ps.Add(problem.CodeDevice, host,
 			howto.Join(
 				howto.Step("Restore /etc/corosync/qnetd/nssdb on the arbiter"),
 				howto.Or("Alternatively, stop corosync-qnetd; all clusters that use it will then need new certificates"),
 			),
 			"corosync-qnetd is still running, but its certificate authority is missing from the certificate database")
 	case q.Authority == "" && q.HasDatabase:
-		ps.WarnWith(problem.CodeDevice, host,
+		ps.Warn(problem.CodeDevice, host,
 			howto.If("If other clusters use this arbiter, restore /etc/corosync/qnetd/nssdb from a backup, or they will need new certificates"),
 			"the certificate database of corosync-qnetd is damaged; it will be kept as nssdb.bak, and a new one will be created")
 	case q.Authority == "":
-		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd has no certificates yet; they will be created")
+		ps.Warn(problem.CodeDevice, host, howto.None, "corosync-qnetd has no certificates yet; they will be created")
 	case !q.Active:
-		ps.Warn(problem.CodeDevice, host, "", "corosync-qnetd is not running; it will be started and enabled")
+		ps.Warn(problem.CodeDevice, host, howto.None, "corosync-qnetd is not running; it will be started and enabled")
 	}
 }
 
@@ -161,7 +161,7 @@ func (s DeviceSpec) checkNamesake(ps *problem.Problems, v *view.View, q *node.Ar
 
 	if len(strangers) > 0 {
 		slices.Sort(strangers)
-		ps.AddWith(problem.CodeNameTaken, s.Host.Name,
+		ps.Add(problem.CodeNameTaken, s.Host.Name,
 			howto.Join(
 				howto.Step("Rename one of the two clusters", howto.Tool("conf", "set", "totem.cluster_name", "NAME", "--restart")),
 				howto.Or("Alternatively, use a different arbiter"),
@@ -186,7 +186,7 @@ func (s DeviceSpec) checkMembers(
 			continue
 		}
 		if !m.Reached && arbiter.Active {
-			ps.AddWith(problem.CodeDevice, n.Name,
+			ps.Add(problem.CodeDevice, n.Name,
 				howto.Join(
 					howto.Step(fmt.Sprintf("Open TCP port %d on %s", node.QnetdPort, s.Host.Name)),
 					howto.If("If the nodes reach the arbiter at a different address, specify it with --address ADDR"),
@@ -197,7 +197,7 @@ func (s DeviceSpec) checkMembers(
 		isWatchdogTooShort := m.Watchdog > 0 && m.Watchdog < 30
 		if n.Facts.Units["sbd"].Running() && isWatchdogTooShort {
 			ps.Add(problem.CodeFence, n.Name,
-				fmt.Sprintf("Set SBD_WATCHDOG_TIMEOUT to 35 on the node, and the Pacemaker property %s to 70.", pacemaker.WatchdogProperty(n.Facts)),
+				howto.Say(fmt.Sprintf("Set SBD_WATCHDOG_TIMEOUT to 35 on the node, and the Pacemaker property %s to 70.", pacemaker.WatchdogProperty(n.Facts))),
 				"diskless sbd would reset the node: the watchdog timeout is %d s, but a quorum device can take 30 s to respond",
 				m.Watchdog)
 		}

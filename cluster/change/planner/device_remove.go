@@ -30,7 +30,7 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 	CheckReadyForChange(v, &ps, hostGone)
 	for i := range ps {
 		if ps[i].Code == problem.CodeNotQuorate {
-			ps[i].SetHowTo(howto.Join(ps[i].HowTo(), howToRemoveDeadDevice()))
+			ps[i].SetRemedy(howto.Join(ps[i].Remedy, howToRemoveDeadDevice()))
 		}
 	}
 	if err := ps.Err(); err != nil {
@@ -44,13 +44,13 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 
 	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
 	if hostGone {
-		ps.Warn(problem.CodeDevice, "", "Make sure that the arbiter is permanently down.",
+		ps.Warn(problem.CodeDevice, "", howto.Step("Make sure that the arbiter is permanently down"),
 			"if other nodes can still reach %s, they will also keep quorum (split brain)", host)
 	}
 
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil && !hostGone {
-			ps.Warn(problem.CodeDevice, n.Name, "",
+			ps.Warn(problem.CodeDevice, n.Name, howto.None,
 				"this node will have quorum on its own if it starts with its old corosync.conf and can reach only %s", host)
 		}
 	}

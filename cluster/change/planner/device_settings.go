@@ -30,7 +30,7 @@ func checkDeviceChange(ps *problem.Problems, c corosyncconf.Change) {
 			howto.If("To remove the current quorum device, run", howto.Tool("qdevice", "remove")),
 			howto.If("To add a new quorum device, run", howto.Tool("qdevice", "add", "HOST")),
 		)
-		ps.AddWith(problem.CodeDevice, "", remedy,
+		ps.Add(problem.CodeDevice, "", remedy,
 			"%s: a quorum device cannot be added, removed or replaced by editing corosync.conf", c.Words)
 	}
 }
@@ -54,7 +54,7 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	now := view.TallyWith(r.conf.Config(), r.members)
 	if r.quorate && !now.Quorate {
 		var ps problem.Problems
-		ps.AddWith(problem.CodeQuorum, "", howToRegainVotes(r.view),
+		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot restart corosync-qdevice without losing quorum (%d of %d votes without the quorum device, %d required)",
 			now.Votes, now.Expected, now.Quorum)
 		return ps

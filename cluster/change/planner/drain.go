@@ -67,21 +67,21 @@ func beginDrain(
 	for _, n := range chosen {
 		if purpose == risk.Drain && v.StateOf(n) == view.Unreachable && pve.HasUnmanagedGuestsOn(v, n.Name) {
 			offline := view.NodeProblem(n.Name, n.Err)
-			offline.SetHowTo(howto.Join(offline.HowTo(), pve.HowToRecoverGuests(n.Name)))
+			offline.SetRemedy(howto.Join(offline.Remedy, pve.HowToRecoverGuests(n.Name)))
 			*ps = append(*ps, offline)
 			continue
 		}
 
 		isUsable := view.CheckUsable(n, ps)
 		if isUsable && !view.IsActive(n) {
-			ps.AddWith(problem.CodeInactive, n.Name, howToStartFirst(n.Name), "corosync is not running")
+			ps.Add(problem.CodeInactive, n.Name, howToStartFirst(n.Name), "corosync is not running")
 		}
 	}
 
 	if ps.Err() == nil {
 		isWhole := view.CheckOnePartition(v, ps, view.Partitions(v))
 		if isWhole && !v.IsQuorate() {
-			ps.AddWith(problem.CodeNotQuorate, "", howToSeeStatus(),
+			ps.Add(problem.CodeNotQuorate, "", howToSeeStatus(),
 				"cannot move resources or guests: the cluster is not quorate")
 		}
 	}

@@ -55,12 +55,12 @@ func chooseLostNodes(s ServiceSpec, v *view.View) ([]string, error) {
 		return nil, ps
 	}
 	if !v.IsPVE() {
-		ps.Add(problem.CodeBadOption, "", "Pacemaker recovers the resources of a failed node by itself, once the node has been fenced.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Pacemaker recovers the resources of a failed node by itself, once the node has been fenced"),
 			"drain --offline is only supported on Proxmox VE")
 		return nil, ps
 	}
 	if len(s.Nodes) == 0 {
-		ps.Add(problem.CodeBadOption, "", "Specify the node that has failed.", "no node specified")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify the node that has failed"), "no node specified")
 	}
 
 	names := lists.AppendNew(nil, v.Named(s.Nodes)...)
@@ -90,7 +90,7 @@ func checkLost(ps *problem.Problems, v *view.View, n *view.Node) {
 			remedy = howto.Join(howto.If("If the node has only just failed, wait for corosync to notice, and run the command again"),
 				v.HowToReach(n, howto.None))
 		}
-		ps.AddWith(problem.CodeOnline, n.Name, remedy, "the node is a cluster member, so its guests may be running")
+		ps.Add(problem.CodeOnline, n.Name, remedy, "the node is a cluster member, so its guests may be running")
 	case view.Apart, view.Stopped, view.Unreadable:
 		refuseLiveNode(ps, n.Name, "the node has left the quorate partition, but is still up")
 	case view.Unreachable:
@@ -101,7 +101,7 @@ func checkLost(ps *problem.Problems, v *view.View, n *view.Node) {
 }
 
 func refuseLiveNode(ps *problem.Problems, name, evidence string) {
-	ps.AddWith(problem.CodeOnline, name,
+	ps.Add(problem.CodeOnline, name,
 		howto.Join(howto.Step("Power off the node, and run the command again"),
 			howto.Or("Alternatively, find out why the node has left the cluster", howto.Tool("doctor"))),
 		"%s, so its guests may be running", evidence)
@@ -110,7 +110,7 @@ func refuseLiveNode(ps *problem.Problems, name, evidence string) {
 // checkMembersCanRecover requires every member, because any of them may be the only one that still reaches a lost node.
 func checkMembersCanRecover(ps *problem.Problems, v *view.View) {
 	if !v.IsQuorate() {
-		ps.AddWith(problem.CodeNotQuorate, "", howto.Step("Restore quorum first. To see how, run", howto.Tool("doctor")),
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Restore quorum first. To see how, run", howto.Tool("doctor")),
 			"cannot recover guests: the cluster is not quorate")
 		return
 	}
@@ -120,14 +120,14 @@ func checkMembersCanRecover(ps *problem.Problems, v *view.View) {
 			continue
 		}
 		if n.Facts.PVE.CheckPmxcfs(ps, n.Name) && n.Facts.CheckJoined(ps, n.Name) && !n.Facts.PVE.Writable {
-			ps.Add(problem.CodePmxcfs, n.Name, "Wait a few seconds, and run the command again.", "/etc/pve is read-only")
+			ps.Add(problem.CodePmxcfs, n.Name, howto.Step("Wait a few seconds, and run the command again"), "/etc/pve is read-only")
 		}
 	}
 	if ps.Err() == nil && v.PVEMember() == nil {
-		ps.AddWith(problem.CodePmxcfs, "", howToSeeStatus(), "cannot read /etc/pve on any member")
+		ps.Add(problem.CodePmxcfs, "", howToSeeStatus(), "cannot read /etc/pve on any member")
 	}
 	if err := pve.ReadHA(v).Err; err != nil {
-		ps.AddWith(problem.CodeHAGuest, "", howto.Step("Check HA on any member", howto.OnAny("ha-manager status")),
+		ps.Add(problem.CodeHAGuest, "", howto.Step("Check HA on any member", howto.OnAny("ha-manager status")),
 			"cannot tell which guests are managed by HA: %v", err)
 	}
 }
@@ -185,7 +185,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 		return
 	}
 	if len(lost.Addresses) == 0 {
-		ps.Warn(problem.CodeNotKnown, lost.Name, "Make sure that the node is powered off.",
+		ps.Warn(problem.CodeNotKnown, lost.Name, howto.Step("Make sure that the node is powered off"),
 			"the members cannot check that the node is down, because its addresses are unknown")
 	}
 
@@ -204,7 +204,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 			howto.If("When the node is back, save those disks under new names, move the guests back and resume replication",
 				howto.Tool("undrain", lost.Name)))
 	}
-	ps.WarnWith(problem.CodeNoReplica, lost.Name, remedy,
+	ps.Warn(problem.CodeNoReplica, lost.Name, remedy,
 		"%s will lose all changes made since the last replication", problem.AndList(replicated))
 }
 
@@ -216,7 +216,7 @@ func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g pve.RecoveredGuest)
 	if homeID(v, g) != 0 {
 		remedy = howto.If("When the node is back, move the guest back and restore them", howto.Tool("undrain", g.From))
 	}
-	ps.WarnWith(problem.CodeGuests, g.From, remedy,
+	ps.Warn(problem.CodeGuests, g.From, remedy,
 		"%s does not need these volumes to start, and will leave them on the node: %s", g.ID, problem.AndList(g.LeftVolumes))
 }
 

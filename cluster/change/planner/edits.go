@@ -4,6 +4,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // WithEdit returns the request with an edit of the new cluster's first corosync.conf. The
@@ -27,7 +28,7 @@ func (s CreateSpec) writeEditedConf(
 	edited := conf.Clone()
 	edited.EditFor(target.Release)
 	if err := s.edit(edited); err != nil {
-		ps.Add(problem.CodeBadOption, "", "", "%v", err)
+		ps.Add(problem.CodeBadOption, "", howto.None, "%v", err)
 		return nil, ps.Err()
 	}
 

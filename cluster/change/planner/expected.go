@@ -47,7 +47,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	before := view.QuorumPoint(model.State.Tally(status.NodeID))
 	after := model.After(&node.Plan{}, act)[0].Tally(status.NodeID)
 	if after.Expected != votes && model.State.IsWaiting(status.NodeID) {
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value from %d to %d.", status.Total, max(status.Total, 2*status.Total-1)),
+		ps.Add(problem.CodeQuorum, "", howto.Say(fmt.Sprintf("Use a value from %d to %d.", status.Total, max(status.Total, 2*status.Total-1))),
 			"cannot set expected votes to %d: corosync is waiting for all nodes, and would return to %d", votes, after.Expected)
 		return nil, ps
 	}
@@ -64,14 +64,15 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		return p, nil
 	}
 
-	p.Notes.Warn(problem.CodeExpected, "", "",
+	p.Notes.Warn(problem.CodeExpected, "", howto.None,
 		"this change is temporary: the expected votes will revert to the value from corosync.conf when corosync is reloaded or restarted")
 	if votes < status.Expected {
 		warnOfOutsiders(&p.Notes, v, part)
 	}
 
 	if unread := lists.Without(v.NamesIn(part), view.NamesOf(part.Seen)); votes > status.Expected && !after.Quorate && len(unread) > 0 {
-		p.Notes.Warn(problem.CodeQuorum, "", "", "if %s has quorum because it expects fewer votes, it will lose quorum", problem.OrList(unread))
+		p.Notes.Warn(problem.CodeQuorum, "", howto.None,
+			"if %s has quorum because it expects fewer votes, it will lose quorum", problem.OrList(unread))
 	}
 
 	// corosync refuses the old number if a node has joined since, or if it would end quorum. The rollback then says so.
@@ -148,14 +149,14 @@ func checkExpectedVotes(
 
 	switch {
 	case deviceVotes > 0 && votes < least:
-		ps.AddWith(problem.CodeDevice, "", howto.Join(howToRegainVotes(v), howToRemoveDeadDevice()),
+		ps.Add(problem.CodeDevice, "", howto.Join(howToRegainVotes(v), howToRemoveDeadDevice()),
 			"cannot set expected votes to %d: the minimum is %d, because corosync always includes the quorum device's votes", votes, least)
 	case votes < status.Total:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value of %d or higher.", status.Total),
+		ps.Add(problem.CodeQuorum, "", howto.Say(fmt.Sprintf("Use a value of %d or higher.", status.Total)),
 			"cannot set expected votes to %d: the partition with %s already has %s",
 			votes, names, problem.CountOf(status.Total, "vote"))
 	case len(witnesses.Of(quorumcheck.IsRefused))+len(witnesses.Of(quorumcheck.LosesQuorum)) > 0:
-		ps.Add(problem.CodeQuorum, "", fmt.Sprintf("Use a value from %d to %d.", status.Total, most),
+		ps.Add(problem.CodeQuorum, "", howto.Say(fmt.Sprintf("Use a value from %d to %d.", status.Total, most)),
 			"cannot set expected votes to %d: the partition with %s has only %s and would lose quorum",
 			votes, names, problem.CountOf(fewest, "vote"))
 	}
@@ -203,7 +204,7 @@ func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.P
 		switchSides)
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeSecondQuorum, "", remedy,
+	ps.Add(problem.CodeSecondQuorum, "", remedy,
 		"lowering the expected votes of %s could cause a split brain: %s already has quorum", text.PlusList(own), text.PlusList(quorate))
 	return ps
 }
@@ -213,7 +214,7 @@ func checkAskedIsPlaced(ps *problem.Problems, v *view.View) {
 	for _, n := range v.NodesIn(view.Unreadable) {
 		if causes := view.WhyUnknown(n); n.Asked && len(causes) > 0 && !v.IsQuorate() {
 			ps.Add(problem.CodePartition, "",
-				fmt.Sprintf("Make sure that corosync is stopped on %s, then use -H to select a node in the partition you want to change.", n.Name),
+				howto.Say(fmt.Sprintf("Make sure that corosync is stopped on %s, then use -H to select a node in the partition you want to change.", n.Name)),
 				"%s is up and may be in another partition: %s", n.Name, causes[0].Message)
 		}
 	}
@@ -249,12 +250,12 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 			"quorum will no longer require the votes of %s, which cannot be reached", names)
 	}
 	if len(running) > 0 {
-		ps.WarnWith(problem.CodeSecondQuorum, "",
+		ps.Warn(problem.CodeSecondQuorum, "",
 			howto.If("To avoid a split brain, stop corosync there", howto.Tool(append([]string{"stop"}, running...)...)),
 			"quorum will no longer require the votes of %s, where corosync is running in another partition", problem.NamesOrCount(running))
 	}
 	if len(stopped) > 0 {
-		ps.WarnWith(problem.CodeSecondQuorum, "",
+		ps.Warn(problem.CodeSecondQuorum, "",
 			howto.If("To avoid a split brain, do not boot or start these nodes by hand while the network is down. Instead, run",
 				howto.Tool(append([]string{"start"}, stopped...)...)),
 			"quorum will no longer require the votes of %s, where corosync is stopped", problem.NamesOrCount(stopped))
@@ -267,7 +268,7 @@ func choosePartition(ps *problem.Problems, v *view.View) *view.Partition {
 	parts := view.Partitions(v)
 	switch len(parts) {
 	case 0:
-		ps.AddWith(problem.CodeNoRunning, "", v.HowToStartAll(), "corosync is not running on any reachable node")
+		ps.Add(problem.CodeNoRunning, "", v.HowToStartAll(), "corosync is not running on any reachable node")
 		return nil
 	case 1:
 		return parts[0]
@@ -277,7 +278,7 @@ func choosePartition(ps *problem.Problems, v *view.View) *view.Partition {
 		return slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return n.Asked })
 	})
 	if len(asked) != 1 {
-		ps.Add(problem.CodePartition, "", "Use -H to select a node in the partition you want to change.",
+		ps.Add(problem.CodePartition, "", howto.Step("Use -H to select a node in the partition you want to change"),
 			"the cluster is split into %d partitions", len(parts))
 		return nil
 	}

@@ -140,14 +140,14 @@ func FindVersion(all []ConfVersion, label string) (*ConfVersion, error) {
 	case 1:
 		return &all[found[0]], nil
 	case 0:
-		ps.AddWith(problem.CodeNoSuchVersion, "", howto.Step("List the available versions", howto.Tool("conf", "history")),
+		ps.Add(problem.CodeNoSuchVersion, "", howto.Step("List the available versions", howto.Tool("conf", "history")),
 			"version %q of corosync.conf was not found on any node", label)
 	default:
 		var labels []string
 		for _, i := range found {
 			labels = append(labels, all[i].Label(all))
 		}
-		ps.Add(problem.CodeNoSuchVersion, "", "Specify "+problem.OrList(labels)+".",
+		ps.Add(problem.CodeNoSuchVersion, "", howto.Say("Specify "+problem.OrList(labels)+"."),
 			"version %s is ambiguous: %d different files have this config_version", label, len(found))
 	}
 	return nil, ps
@@ -164,21 +164,21 @@ func Restore(was *ConfVersion, s ConfSpec, v *view.View) (*node.Plan, error) {
 		err = v.WriteNodeIDs(old)
 	}
 	if err != nil {
-		ps.Add(problem.CodeConfigInvalid, "", "Restore a different version.", "%v", err)
+		ps.Add(problem.CodeConfigInvalid, "", howto.Step("Restore a different version"), "%v", err)
 		return nil, ps
 	}
 
 	then, now := describeNodes(old), describeNodes(v.Conf)
 	for _, n := range then {
 		if !slices.Contains(now, n) {
-			ps.AddWith(problem.CodeDifferent, "", howto.Step("Add the node to the cluster first", howto.Tool("add", "NODE")),
+			ps.Add(problem.CodeDifferent, "", howto.Step("Add the node to the cluster first", howto.Tool("add", "NODE")),
 				"the selected version includes %s, which is not in the current configuration", n)
 		}
 	}
 
 	for _, n := range now {
 		if !slices.Contains(then, n) {
-			ps.AddWith(problem.CodeDifferent, "", howto.Step("Remove the node from the cluster first", howto.Tool("delnode", "NODE")),
+			ps.Add(problem.CodeDifferent, "", howto.Step("Remove the node from the cluster first", howto.Tool("delnode", "NODE")),
 				"the selected version does not include %s, which is in the current configuration", n)
 		}
 	}

@@ -79,7 +79,7 @@ func checkRotation(v *view.View) problem.Problems {
 			}
 		case view.Stopped, view.Unreachable:
 			p.Message = "the node is unreachable and would be locked out by a new authkey: " + p.Message
-			p.SetHowTo(howToBringBack(v, n.Name))
+			p.SetRemedy(howToBringBack(v, n.Name))
 		}
 		ps = append(ps, p)
 	}
@@ -209,7 +209,7 @@ func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) key
 	v.CheckRekeyable(&ps, leaving)
 	for _, p := range ps {
 		if p.Code != problem.CodeKeyUnused {
-			notes.AddUndone(problem.CodeKeyOwed, p.Node, p.HowTo(), "the authkey known to %s will not be rotated: %s", holders, p.Message)
+			notes.AddUndone(problem.CodeKeyOwed, p.Node, p.Remedy, "the authkey known to %s will not be rotated: %s", holders, p.Message)
 		}
 	}
 
@@ -228,7 +228,7 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	}
 	if totem.KeyFile != node.KeyPath {
 		var ps problem.Problems
-		ps.Add(problem.CodeKeyElsewhere, "", fmt.Sprintf("Move the authkey to %s on every node first.", node.KeyPath),
+		ps.Add(problem.CodeKeyElsewhere, "", howto.Say(fmt.Sprintf("Move the authkey to %s on every node first.", node.KeyPath)),
 			"totem.keyfile points to a non-default location (%s)", totem.KeyFile)
 		return nil, ps
 	}
@@ -247,7 +247,7 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 
 	if last == nil {
 		var ps problem.Problems
-		ps.AddWith(problem.CodeKeyDrift, "",
+		ps.Add(problem.CodeKeyDrift, "",
 			howto.Join(
 				howto.If("If the cluster should be running, start it", howto.Tool("start", "--all")),
 				howto.OrIf("If the cluster should stay stopped, do the following instead"),

@@ -49,7 +49,7 @@ func planLinkAdd(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 		var ps problem.Problems
 		l := newLinkPlan(v, &ps, s, rollouts)
 		if slices.Contains(l.conf.Links(), s.Number) {
-			ps.AddWith(problem.CodeBadLink, "",
+			ps.Add(problem.CodeBadLink, "",
 				howto.Join(
 					howto.If("To change the existing link, use", howto.Tool("link", "set", fmt.Sprint(s.Number))),
 					howToListLinks(),
@@ -96,11 +96,11 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 		l := newLinkPlan(v, &ps, s, rollouts)
 		l.checkExists(&ps)
 		if !l.hasOtherLink() && ps.Err() == nil {
-			ps.AddWith(problem.CodeLinkDown, "", howto.Step("Add another link first", howto.Tool("link", "add", "N", "CIDR")),
+			ps.Add(problem.CodeLinkDown, "", howto.Step("Add another link first", howto.Tool("link", "add", "N", "CIDR")),
 				"cannot remove link %d: no other link currently connects all members", l.Number)
 		}
 		if l.release == corosyncconf.V24 && s.Number == 0 {
-			ps.AddWith(problem.CodeBadLink, "",
+			ps.Add(problem.CodeBadLink, "",
 				howto.Step("Remove ring 1 instead, then move ring 0 to the network that ring 1 used",
 					howto.Tool("link", "remove", "1"), howto.Tool("link", "set", "0", "--network", "CIDR")),
 				"cannot remove ring 0: corosync 2.4 requires it")
@@ -188,7 +188,7 @@ func planLinkSet(s LinkChange, v *view.View, first []node.Step) (*node.Plan, err
 // checkTemporaryNumber refuses a move that needs a temporary link, if there is no number for one.
 func (l *linkPlan) checkTemporaryNumber(ps *problem.Problems) {
 	if l.hot && !l.hasOtherLink() && l.temporaryNumber() < 0 {
-		ps.Add(problem.CodeLinkDown, "", "Repair the other links first, or remove one of them.",
+		ps.Add(problem.CodeLinkDown, "", howto.Step("Repair the other links first, or remove one of them"),
 			"cannot add a temporary link: no link number is free, and no other link currently connects all members")
 	}
 }
@@ -240,17 +240,17 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	l.r.keepsResources = s.KeepResources
 	l.r.stopOptions.NoOutage = s.NoOutage
 	if err := machine.CheckLinkNumber(s.Number); err != nil {
-		ps.Add(problem.CodeBadLink, "", "Use a link number from 0 to 7.", "%s", err)
+		ps.Add(problem.CodeBadLink, "", howto.Step("Use a link number from 0 to 7"), "%s", err)
 	}
 
 	knet := l.conf.Totem.Transport == "knet"
 	l.hot = knet && l.release != corosyncconf.V24
 	switch {
 	case l.release == corosyncconf.V24 && s.Number > 1:
-		ps.Add(problem.CodeBadLink, "", "Use link 0 or 1.",
+		ps.Add(problem.CodeBadLink, "", howto.Step("Use link 0 or 1"),
 			"cannot use link %d: corosync 2.4 supports only rings 0 and 1", s.Number)
 	case l.release != corosyncconf.V24 && !knet && s.Number > 0:
-		ps.AddWith(problem.CodeBadLink, "",
+		ps.Add(problem.CodeBadLink, "",
 			howto.Step("Switch to the knet transport first", howto.Tool("conf", "set", "totem.transport", "knet", "--restart")),
 			"cannot use link %d: transport %s supports only link 0 (multiple links require knet)", s.Number, l.conf.Totem.Transport)
 	}
@@ -267,7 +267,7 @@ func newLinkPlan(v *view.View, ps *problem.Problems, s LinkChange, rollouts int)
 	if len(l.names) > 0 {
 		used, err := withUsedAddresses(v, l.names)
 		if err != nil {
-			ps.Add(problem.CodeConfigInvalid, "", "Correct the ring addresses manually on all nodes.", "%v", err)
+			ps.Add(problem.CodeConfigInvalid, "", howto.Step("Correct the ring addresses manually on all nodes"), "%v", err)
 			return l
 		}
 		l.base = used.Conf
@@ -303,15 +303,15 @@ func (l *linkPlan) checkCluster(ps *problem.Problems) {
 // checkSettings refuses a priority or a port that the link cannot have.
 func (l *linkPlan) checkSettings(ps *problem.Problems) {
 	if l.Priority != nil && !l.hot {
-		ps.Add(problem.CodeBadOption, "", "Omit --priority.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Omit --priority"),
 			"link priorities require knet, but the cluster uses transport %s", l.conf.Totem.Transport)
 	}
 	if l.Priority != nil && (*l.Priority < 0 || *l.Priority > 255) {
-		ps.Add(problem.CodeBadOption, "", "Use a priority from 0 to 255 (the link with the highest priority is preferred).",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use a priority from 0 to 255 (the link with the highest priority is preferred)"),
 			"priority %d is out of range", *l.Priority)
 	}
 	if l.Port != nil && (*l.Port < 1 || *l.Port > 65535) {
-		ps.Add(problem.CodeBadOption, "", "Use a port from 1 to 65535 (by default, corosync uses 5405 and up).",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use a port from 1 to 65535 (by default, corosync uses 5405 and up)"),
 			"port %d is out of range", *l.Port)
 	}
 }
@@ -333,14 +333,14 @@ func (l *linkPlan) planBefore(notes problem.Problems, first []node.Step) error {
 func (l *linkPlan) checkRestartAllowed(ps *problem.Problems, what string) {
 	isAllowed := l.hot || l.Restart || l.rebuild
 	if !isAllowed && ps.Err() == nil {
-		ps.Add(problem.CodeNeedsRestart, "", howToAllowFullRestart,
+		ps.Add(problem.CodeNeedsRestart, "", howto.Say(howToAllowFullRestart),
 			"cannot %s without stopping corosync on all nodes: only knet supports changing links at runtime", what)
 	}
 }
 
 func (l *linkPlan) checkExists(ps *problem.Problems) {
 	if links := l.conf.Links(); !slices.Contains(links, l.Number) {
-		ps.AddWith(problem.CodeBadLink, "", howToListLinks(), "link %d does not exist", l.Number)
+		ps.Add(problem.CodeBadLink, "", howToListLinks(), "link %d does not exist", l.Number)
 	}
 }
 

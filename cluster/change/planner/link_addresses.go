@@ -56,12 +56,13 @@ func (l *linkPlan) checkGivenAddresses(ps *problem.Problems, s LinkChange) map[s
 
 		name := l.v.Nodes[i].Name
 		if _, isRepeated := given[name]; isRepeated {
-			ps.Add(problem.CodeDuplicate, name, "Specify only one --address per node.", "more than one address specified for this node")
+			ps.Add(problem.CodeDuplicate, name, howto.Step("Specify only one --address per node"),
+				"more than one address specified for this node")
 		}
 
 		given[name] = addr
 		if _, err := netip.ParseAddr(addr); err != nil {
-			ps.Add(problem.CodeAddress, name, "Specify an IP address, not a host name.",
+			ps.Add(problem.CodeAddress, name, howto.Step("Specify an IP address, not a host name"),
 				"link %d: invalid IP address %q", l.Number, addr)
 			given[name] = ""
 		}
@@ -89,14 +90,14 @@ func (l *linkPlan) pickAddress(
 	case n.Facts == nil:
 		p := view.NodeProblem(n.Name, n.Err)
 		p.Message = "cannot determine the node's address: " + p.Message
-		p.SetHowTo(howto.Join(p.HowTo(),
+		p.SetRemedy(howto.Join(p.Remedy,
 			howto.If(fmt.Sprintf("To set the address manually, add %s to the command", addressFlag(n.Name)))))
 		*ps = append(*ps, p)
 		return "", false
 	case s.picksAddresses():
 		return l.inNetwork(ps, n)
 	default:
-		ps.Add(problem.CodeUnevenLinks, n.Name, fmt.Sprintf("Add %s to the command, or specify a network for all nodes.", addressFlag(n.Name)),
+		ps.Add(problem.CodeUnevenLinks, n.Name, howto.Say(fmt.Sprintf("Add %s to the command, or specify a network for all nodes.", addressFlag(n.Name))),
 			"no address specified for link %d", s.Number)
 		return "", false
 	}
@@ -131,7 +132,7 @@ func (l *linkPlan) warnOfOtherNetworks(ps *problem.Problems, addrs map[node.ID]s
 				howto.Tool("link", "set", strconv.Itoa(l.Number), "--network", network.String())))
 		}
 		if !isShared && len(addrs) > 1 {
-			ps.WarnWith(problem.CodeAddress, n.Name, remedy,
+			ps.Warn(problem.CodeAddress, n.Name, remedy,
 				"link %d: no other node uses an address in this node's network (%s)", l.Number, network)
 		}
 	}
@@ -155,7 +156,7 @@ func (l *linkPlan) inNetwork(ps *problem.Problems, n view.Node) (string, bool) {
 	a, found := machine.PickAddresses(spec, ps, []machine.LinkSpec{l.linkSpec()}, n.Facts, nil)[l.Number]
 	if len(machine.OnLink(n.Facts, l.linkSpec())) == 0 {
 		refusal := &(*ps)[len(*ps)-1]
-		refusal.SetHowTo(howto.Join(refusal.HowTo(), l.howToAddAddresses()))
+		refusal.SetRemedy(howto.Join(refusal.Remedy, l.howToAddAddresses()))
 	}
 	return a, found
 }
@@ -188,7 +189,7 @@ func lostAddresses(v *view.View) problem.Problems {
 				remedy = howto.Step(fmt.Sprintf("Update the link to use a current address (the node has %s)", machine.UsableAddresses(n.Facts)),
 					howto.Tool("link", "set", strconv.Itoa(link), "--address", n.Name+"=ADDR"))
 			}
-			ps.AddWith(problem.CodeAddress, n.Name, remedy,
+			ps.Add(problem.CodeAddress, n.Name, remedy,
 				"link %d: address %s is no longer assigned to this node", link, n.Conf.Addrs[link])
 		}
 	}
@@ -346,7 +347,7 @@ func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, e
 			return l.r, nil
 		}
 
-		l.r.plan.Notes.Warn(problem.CodeNeedsRestart, "", "Run this command during a maintenance window.",
+		l.r.plan.Notes.Warn(problem.CodeNeedsRestart, "", howto.Step("Run this command during a maintenance window"),
 			"corosync and all services that depend on it will be stopped on all nodes: only knet supports changing links at runtime")
 		return l.r, l.planFullRestart("switch to the new addresses", wanted, nil)
 	})

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -64,7 +65,7 @@ func planReunion(s LinkChange, v *view.View, plan linkPlanner) (*node.Plan, erro
 // mode would be set on only one side of the split.
 func (s LinkChange) checkKeepableApart(ps *problem.Problems, v *view.View, restarted []string) {
 	if s.KeepResources && len(pacemaker.RunningOn(v, restarted)) > 0 {
-		ps.Add(problem.CodeResource, "", "Omit --keep-resources.",
+		ps.Add(problem.CodeResource, "", howto.Step("Omit --keep-resources"),
 			"cannot keep Pacemaker resources running while the cluster is partitioned")
 	}
 }

@@ -175,7 +175,7 @@ func TestALinkThatOneNodeLacksIsMadeEqual(t *testing.T) {
 	w.Trouble = nil // it tells of the files that differ
 	w.Change(t, "n2", clustertest.OneLink)
 	_, err := dryrun.RemoveLink(planner.LinkChange{Number: 1}, w.View(t))
-	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeConfigDrift || !strings.Contains(ps[0].Remedy, "conf sync") {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeConfigDrift || !strings.Contains(ps[0].Remedy.String(), "conf sync") {
 		t.Fatalf("got %v, want that the files differ", err)
 	}
 	p, err := dryrun.SyncConf(planner.SyncSpec{From: "n1"}, w.View(t), nil)

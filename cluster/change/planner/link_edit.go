@@ -23,7 +23,7 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 			name := l.v.ServiceName(&node)
 			if name == "" {
 				var ps problem.Problems
-				ps.AddWith(problem.CodeConfigInvalid, n.Label(),
+				ps.Add(problem.CodeConfigInvalid, n.Label(),
 					howto.Join(
 						l.v.HowToReach(&node, howto.Step("Bring the node back online")),
 						howto.Or("Alternatively, set the name manually",

@@ -408,7 +408,7 @@ func TestLinkRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, err := tt.plan(tt.world(t).View(t))
 			ps := problem.ProblemsOf(err)
-			if i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == tt.code && strings.Contains(p.String(), tt.says) }); i < 0 || ps[i].Remedy == "" {
+			if i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == tt.code && strings.Contains(p.String(), tt.says) }); i < 0 || ps[i].Remedy.String() == "" {
 				t.Errorf("want %s %q and a remedy, got %v", tt.code, tt.says, err)
 			}
 		})

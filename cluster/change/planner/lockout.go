@@ -47,7 +47,7 @@ func (r *rollout) lockOutAbsent() error {
 		return nil
 	}
 	for _, n := range absent {
-		r.plan.Notes.WarnWith(problem.CodeOwed, n.Name, howto.Join(r.view.HowToReach(n, howto.None), view.HowToLetInLater(n.Name)),
+		r.plan.Notes.Warn(problem.CodeOwed, n.Name, howto.Join(r.view.HowToReach(n, howto.None), view.HowToLetInLater(n.Name)),
 			"%s, so it will be locked out with a new authkey", describeMiss(r.view, n))
 	}
 	return r.planLockOut()
@@ -261,7 +261,7 @@ func (sy *syncing) warnOfAbsent(p *node.Plan, source *corosyncconf.File) {
 			if last := v.LastVersion(n.Conf.ID); last > 0 && last < source.ConfigVersion() && !v.LocksOut(last) {
 				later = view.SyncFirst(n.Name)
 			}
-			p.Notes.WarnWith(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, howto.None), later),
+			p.Notes.Warn(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, howto.None), later),
 				"the node will be skipped and will keep its corosync.conf: %s", view.NodeProblem(n.Name, n.Err).Message)
 		}
 	}
@@ -292,7 +292,7 @@ func LockOutAfter(failed *node.Plan, v *view.View) (*node.Plan, error) {
 	CheckReadyForChange(v, &ps, false)
 	held, err := filesInstalledBy(failed)
 	if err != nil {
-		ps.Add(problem.CodeOwed, "", "", "%v", err)
+		ps.Add(problem.CodeOwed, "", howto.None, "%v", err)
 	}
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -302,7 +302,7 @@ func LockOutAfter(failed *node.Plan, v *view.View) (*node.Plan, error) {
 		r := newRollout(v, v.NewPlan(), rollouts)
 		r.plan.Command, r.plan.KeepsKey = failed.Command+" (lock-out after its rollback)", failed.KeepsKey
 		if obstacle := r.findLockOutObstacle(runningVersion(failed), append(held, v.Conf)...); obstacle != "" {
-			return nil, problem.Problems{problem.New(problem.Error, problem.CodeOwed, "", "", "%s", obstacle)}
+			return nil, problem.Problems{problem.New(problem.Error, problem.CodeOwed, "", howto.None, "%s", obstacle)}
 		}
 		return r, r.planLockOut()
 	})

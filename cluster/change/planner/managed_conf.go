@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 const managementTools = `ansible|puppet|openvox|chef|cinc|salt|saltstack|cfengine|juju|terraform|opentofu|rudder|bcfg2|cdist|` +
@@ -40,7 +41,7 @@ func FindManagedComment(f *corosyncconf.File) string {
 func WarnOfManagedConf(p *node.Plan, f *corosyncconf.File) {
 	comment := FindManagedComment(f)
 	if comment != "" && p.Diff != "" {
-		p.Notes.Warn(problem.CodeManaged, "", "Make the same change in that tool's template, including the new config_version.",
+		p.Notes.Warn(problem.CodeManaged, "", howto.Step("Make the same change in that tool's template, including the new config_version"),
 			"corosync.conf is managed by another tool, which may revert this change on its next run (the file says %.120q)", comment)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // Majority says how a rolling run keeps quorum on two nodes.
@@ -30,7 +31,7 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 	pair.FindSpareVotes(ps, problem.Error)
 	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
 	if isArmed {
-		ps.Warn(problem.CodeQuorum, "", "Do not change corosync.conf while this operation is running.",
+		ps.Warn(problem.CodeQuorum, "", howto.Step("Do not change corosync.conf while this operation is running"),
 			"a corosync reload would remove the temporary spare vote; if a node then loses quorum for a minute, HA will reset it")
 	}
 
@@ -58,7 +59,7 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 		format = "until this operation finishes, the node can lose quorum and be reset by HA if %s fails"
 	}
 
-	ps.Warn(problem.CodeQuorum, pair.Other(light.Name).Name, "", format, light.Name)
+	ps.Warn(problem.CodeQuorum, pair.Other(light.Name).Name, howto.None, format, light.Name)
 	return m
 }
 

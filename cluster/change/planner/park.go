@@ -97,7 +97,7 @@ func checkGuestsCanLeave(ps *problem.Problems, v *view.View, n *view.Node, guest
 	}
 	runsThere := func(g risk.Guest) bool { return g.From == n.Name && !g.IsHA }
 	if !view.IsActive(n) && slices.ContainsFunc(guests, runsThere) {
-		ps.AddWith(problem.CodeGuests, n.Name, howToStartFirst(n.Name),
+		ps.Add(problem.CodeGuests, n.Name, howToStartFirst(n.Name),
 			"corosync is not running, so the node's guests cannot be migrated or shut down")
 	}
 }
@@ -119,7 +119,7 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 	for _, name := range s.Nodes {
 		switch i := v.FindNode(name); {
 		case v.FindParked(name) != nil && s.PowerOff:
-			ps.WarnWith(problem.CodeParked, name,
+			ps.Warn(problem.CodeParked, name,
 				howto.If("If the node is still powered on, run this command on it", howto.Shell("systemctl poweroff")),
 				"already parked; the node will not be powered off")
 		case v.FindParked(name) != nil:
@@ -127,8 +127,8 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 			v.RefuseUnknownNode(ps, name)
 		case !v.Nodes[i].IsRead():
 			p := view.NodeProblem(v.Nodes[i].Name, v.Nodes[i].Err)
-			powerOn := howto.Join(howto.Step("Power on the node first, so that clusterctl can prevent corosync from starting on it"), p.HowTo())
-			p.SetHowTo(v.HowToReach(&v.Nodes[i], powerOn))
+			powerOn := howto.Join(howto.Step("Power on the node first, so that clusterctl can prevent corosync from starting on it"), p.Remedy)
+			p.SetRemedy(v.HowToReach(&v.Nodes[i], powerOn))
 			*ps = append(*ps, p)
 		case v.IsNewMachine(&v.Nodes[i]):
 			ps.Report(false, v.NewMachine(&v.Nodes[i]))
@@ -138,10 +138,10 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 	}
 
 	if len(*ps) == 0 && len(s.Nodes) == 0 {
-		ps.AddWith(problem.CodeBadOption, "", howto.Step("Specify the nodes to park", howto.Tool("park", "NODE...")), "no node specified")
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify the nodes to park", howto.Tool("park", "NODE...")), "no node specified")
 	}
 	if len(nodes) > 0 && len(v.RunningMembers(view.NamesOf(nodes))) == 0 {
-		ps.AddWith(problem.CodeLast, "",
+		ps.Add(problem.CodeLast, "",
 			howto.Join(howto.Step("Start another node first"), howto.If("To stop the whole cluster, run", howto.Tool("stop", "--all"))),
 			"cannot park the last node that is running corosync")
 	}

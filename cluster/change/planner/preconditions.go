@@ -36,7 +36,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 	parts := view.Partitions(v)
 	isWhole := view.CheckOnePartition(v, ps, parts)
 	if isWhole && !parts[0].IsQuorate() && !force {
-		ps.AddWith(problem.CodeNotQuorate, "", howToRegainVotes(v), "the cluster is not quorate")
+		ps.Add(problem.CodeNotQuorate, "", howToRegainVotes(v), "the cluster is not quorate")
 	}
 
 	if !v.CheckNodelist(ps) {
@@ -86,7 +86,7 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 
 	isInTransition := !view.IsActive(n) && (n.Facts.Units["corosync"].Running() || v.CountsMember(n.Conf.ID))
 	if isInTransition {
-		ps.Add(problem.CodeCorosync, n.Name, "Wait for corosync to finish starting, or stop it.",
+		ps.Add(problem.CodeCorosync, n.Name, howto.Step("Wait for corosync to finish starting, or stop it"),
 			"corosync is neither fully started nor fully stopped")
 	}
 	if p := n.Facts.NoAnswer(); p != nil {
@@ -100,7 +100,7 @@ func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.Fi
 func checkNewNode(ps *problem.Problems, f *node.Facts, name string, join *view.Joining) {
 	machine.CheckMachine(ps, f, name)
 	if f.IsParked {
-		ps.AddWith(problem.CodeParked, name,
+		ps.Add(problem.CodeParked, name,
 			howto.If("If the node was removed from its old cluster, or that cluster no longer exists, run this command on the node",
 				howto.Shell("rm /etc/systemd/system/*.d/clusterctl-parked.conf")),
 			"the node is parked, which prevents corosync from starting")

@@ -41,7 +41,7 @@ func (s CreateSpec) Present(facts []*node.Facts) (bool, problem.Problems) {
 // in the cluster, and have quorum.
 func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, first *node.Facts) {
 	differs := func(name string, remedy howto.Remedy, format string, args ...any) {
-		ps.AddWith(problem.CodeDifferent, name, remedy, format, args...)
+		ps.Add(problem.CodeDifferent, name, remedy, format, args...)
 	}
 	files := view.FileJudge{Cluster: s.Name, Hash: view.FileID(first)}
 	for _, f := range facts {
@@ -71,7 +71,7 @@ func (s CreateSpec) checkSameCluster(ps *problem.Problems, facts []*node.Facts, 
 // checkSameConf checks that the cluster has the nodes and the settings that were asked for.
 func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, first *node.Facts) {
 	differs := func(name string, remedy howto.Remedy, format string, args ...any) {
-		ps.AddWith(problem.CodeDifferent, name, remedy, format, args...)
+		ps.Add(problem.CodeDifferent, name, remedy, format, args...)
 	}
 	have := first.Conf.File.ConfigIn(node.OldestRelease(facts))
 	var none problem.Problems
@@ -110,7 +110,7 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 
 // checkSameChoices compares the settings that count only if the request has chosen a value.
 func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Config) {
-	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
+	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", howto.None, format, args...) }
 
 	mode := cmp.Or(have.Totem.LinkMode, "passive")
 	wantedMode := cmp.Or(s.LinkMode, "passive")
@@ -136,7 +136,7 @@ func (s CreateSpec) checkSameChoices(ps *problem.Problems, have corosyncconf.Con
 
 // checkSameTotem refuses a request for other settings than the cluster has.
 func (s CreateSpec) checkSameTotem(ps *problem.Problems, have corosyncconf.Totem) {
-	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", "", format, args...) }
+	differs := func(format string, args ...any) { ps.Add(problem.CodeDifferent, "", howto.None, format, args...) }
 	if have.Transport != s.Transport {
 		differs("the existing cluster uses transport %s, but %s was requested", have.Transport, s.Transport)
 	}
@@ -194,7 +194,7 @@ func isLocalNamesake(asked machine.NodeSpec, listed *view.Node) bool {
 // node's entry has.
 func checkSameEntry(n machine.NodeSpec, ps *problem.Problems, entry corosyncconf.Node) {
 	differs := func(format string, args ...any) {
-		ps.Add(problem.CodeDifferent, n.Name, "Specify the node's current value, or omit the option.", format, args...)
+		ps.Add(problem.CodeDifferent, n.Name, howto.Step("Specify the node's current value, or omit the option"), format, args...)
 	}
 	if n.ID != 0 && n.ID != entry.ID {
 		differs("the node already has id %d, but %d was requested", entry.ID, n.ID)
@@ -208,7 +208,7 @@ func checkSameEntry(n machine.NodeSpec, ps *problem.Problems, entry corosyncconf
 // networks that were asked for.
 func checkSameLinks(n machine.NodeSpec, ps *problem.Problems, links []machine.LinkSpec, listed *view.Node) {
 	differs := func(format string, args ...any) {
-		ps.Add(problem.CodeDifferent, n.Name, "Specify the node's current value, or omit the option.", format, args...)
+		ps.Add(problem.CodeDifferent, n.Name, howto.Step("Specify the node's current value, or omit the option"), format, args...)
 	}
 	have := listed.Conf.Addrs
 	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
@@ -272,13 +272,13 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 	})
 	switch {
 	case !view.IsActive(n):
-		ps.AddWith(problem.CodeDifferent, n.Name, howto.Step("Start the node", howto.Tool("start", n.Name)),
+		ps.Add(problem.CodeDifferent, n.Name, howto.Step("Start the node", howto.Tool("start", n.Name)),
 			"already in the cluster, but corosync is not running")
 	case !isMember:
-		ps.AddWith(problem.CodeDifferent, n.Name, howToSeeStatus(),
+		ps.Add(problem.CodeDifferent, n.Name, howToSeeStatus(),
 			"already in the cluster, but not in the quorate partition")
 	case n.Conf.Votes == 0 && asked.Votes == nil:
-		ps.Add(problem.CodeDifferent, n.Name, "If this is intended, specify votes=0 for the node.",
+		ps.Add(problem.CodeDifferent, n.Name, howto.Step("If this is intended, specify votes=0 for the node"),
 			"already in the cluster, but has no vote")
 	}
 }

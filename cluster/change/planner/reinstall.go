@@ -74,7 +74,7 @@ func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
 	needsQuorum := len(v.NodesIn(view.Unreadable)) > 0 || slices.ContainsFunc(v.Nodes, isUnread) || v.IsPVE()
 	if needsQuorum && !parts[0].IsQuorate() {
 		q := parts[0].QuorumStatus()
-		ps.AddWith(problem.CodeNotQuorate, "", howToGainQuorum(v, parts[0].Seen[0].Name, q.Total),
+		ps.Add(problem.CodeNotQuorate, "", howToGainQuorum(v, parts[0].Seen[0].Name, q.Total),
 			"the cluster is not quorate (%d of %d votes present, %d required)", q.Total, q.Expected, q.Quorum)
 	}
 }
@@ -131,7 +131,7 @@ func (a *adding) isVoting(n corosyncconf.Node) bool { return slices.Contains(a.v
 // checkEntriesStay refuses members whose entries would have to be taken off the nodelist and added again.
 func checkEntriesStay(ps *problem.Problems, members []string, unchanged []corosyncconf.Node) {
 	for _, name := range lists.Without(members, view.LabelsOf(unchanged)) {
-		ps.AddWith(problem.CodeLiveMember, name, howToStopFirst(name),
+		ps.Add(problem.CodeLiveMember, name, howToStopFirst(name),
 			"corosync is running, but the node's nodelist entry must be recreated because it uses host names or different addresses")
 	}
 }

@@ -273,7 +273,7 @@ func TestStatusNamesTheRemovalOfADeadNode(t *testing.T) {
 	w.Die("n2")
 	ps := status.New(w.ExaminedView(t)).Problems
 	if !slices.ContainsFunc(ps, func(p problem.Problem) bool {
-		return p.Node == "n2" && strings.HasSuffix(p.Remedy, "delnode --offline n2")
+		return p.Node == "n2" && strings.HasSuffix(p.Remedy.String(), "delnode --offline n2")
 	}) {
 		t.Errorf("problems: %+v", ps)
 	}

@@ -98,7 +98,7 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey) (*node.Plan, error) {
 	isKnownToPCS := slices.ContainsFunc(v.Names(), func(name string) bool { return survey.text(name, "pcs") != "" })
 	if len(p.Steps)+len(dropName) == 0 && (!isKnownToPCS || from == r.to) {
 		if s.isFormerName(v) {
-			r.problems.Warn(problem.CodeNoSuchNode, "", "",
+			r.problems.Warn(problem.CodeNoSuchNode, "", howto.None,
 				"no node is named %s, and no references to that name need to be changed", s.Node)
 		}
 	} else {
@@ -106,7 +106,7 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey) (*node.Plan, error) {
 		p.Retires = r.formerNames()
 	}
 	if len(p.Steps) > 0 && s.isFormerName(v) {
-		r.problems.Warn(problem.CodeLeftover, "", "If the old name belonged to a different machine, do not continue.",
+		r.problems.Warn(problem.CodeLeftover, "", howto.Step("If the old name belonged to a different machine, do not continue"),
 			"assuming that %[1]s is the former name of %[2]s: everything the cluster has stored under %[1]s will be transferred to %[2]s",
 			from, r.to)
 	}
@@ -144,19 +144,20 @@ func (r *renaming) check() {
 	ps := &r.problems
 	CheckReadyForChange(v, ps, false)
 	if !view.IsActive(n) {
-		ps.AddWith(problem.CodeNoRunning, n.Name, howToStartFirst(n.Name), "corosync is not running")
+		ps.Add(problem.CodeNoRunning, n.Name, howToStartFirst(n.Name), "corosync is not running")
 	}
 
 	for i, other := range v.Nodes {
 		isTaken := node.SameLabel(other.Name, r.to) || other.Facts != nil && node.SameLabel(other.Facts.Hostname, r.to)
 		if isTaken && &v.Nodes[i] != n {
-			ps.Add(problem.CodeBadName, "", "Choose a different name.", "the name %s is already used by node %s", r.to, other.Name)
+			ps.Add(problem.CodeBadName, "", howto.Step("Choose a different name"),
+				"the name %s is already used by node %s", r.to, other.Name)
 		}
 	}
 
 	for _, parked := range view.ParkedIn(v.Conf) {
 		if r.from != r.to {
-			ps.WarnWith(problem.CodeLeftToDo, parked.Label(),
+			ps.Warn(problem.CodeLeftToDo, parked.Label(),
 				howToRenameLater(r.from, r.to),
 				"the node is parked, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
@@ -166,7 +167,7 @@ func (r *renaming) check() {
 	needsPacemaker := slices.ContainsFunc(v.ReachedFacts(), hasCIB) && !v.IsPVE()
 	contact := pacemaker.Contact(v)
 	if needsPacemaker && (contact == nil || !pacemaker.HasJoined(contact)) {
-		ps.AddWith(problem.CodePacemaker, "",
+		ps.Add(problem.CodePacemaker, "",
 			howto.Join(
 				howToStartPacemaker(),
 				howto.OrIf(fmt.Sprintf("If you no longer use Pacemaker, move %s out of the way instead", node.CIBPath)),
@@ -177,7 +178,7 @@ func (r *renaming) check() {
 	own := n.Facts.Hostname
 	hasOldOrNewName := node.IsHostname(own, r.from) || node.IsHostname(own, r.to)
 	if v.IsPVE() && !hasOldOrNewName {
-		ps.AddWith(problem.CodeHostname, n.Name,
+		ps.Add(problem.CodeHostname, n.Name,
 			howto.Step("Finish the earlier rename first", howto.Tool("rename", n.Name, hosts.FirstLabel(own))),
 			"the host name is %s, which matches neither the old nor the new node name", own)
 	}
@@ -264,7 +265,7 @@ func (r *renaming) planHosts() (add, drop []node.Step) {
 	}
 
 	if len(unresolved) > 0 {
-		r.problems.Warn(problem.CodeNames, "", "If any service needs to resolve the name, add it to DNS or /etc/hosts.",
+		r.problems.Warn(problem.CodeNames, "", howto.Step("If any service needs to resolve the name, add it to DNS or /etc/hosts"),
 			"the name %s does not resolve on %s", r.to, problem.NamesOrCount(unresolved))
 	}
 
@@ -303,7 +304,7 @@ func (r *renaming) checkHostsFile(on string, old, edited []byte) {
 		isOwn := e.Address.IsLoopback() || node.HasAddress(r.n.Facts, e.Address)
 		if e.HasName(r.to) && !isOwn && !before[i].HasName(r.to) && !before[i].HasName(hosts.FirstLabel(r.n.Name)) {
 			r.problems.Add(problem.CodeNames, on,
-				"Remove the outdated line from the file.", "%s maps %s to %s, which is not an address of %s",
+				howto.Step("Remove the outdated line from the file"), "%s maps %s to %s, which is not an address of %s",
 				hosts.Path, before[i].Names[0], e.Address, r.n.Name)
 		}
 	}
@@ -455,7 +456,7 @@ func (r *renaming) planPacemaker() []node.Step {
 		if len(v.Nodes) == 1 {
 			remedy = howto.Step("Add a second node first")
 		}
-		ps.AddWith(problem.CodePacemaker, n.Name, remedy, "Pacemaker must be running on this node and on at least one other member")
+		ps.Add(problem.CodePacemaker, n.Name, remedy, "Pacemaker must be running on this node and on at least one other member")
 		return nil
 	}
 
@@ -480,7 +481,7 @@ func (r *renaming) planPacemaker() []node.Step {
 		}
 
 		edit.Undo = []node.Act{back}
-		ps.Warn(problem.CodeResource, "", "",
+		ps.Warn(problem.CodeResource, "", howto.None,
 			"CIB entries for %s will now apply to %s, so resources may move", r.from, r.to)
 		return append([]node.Step{edit}, pacemaker.IdleSteps(v, "idle", "wait for Pacemaker to become idle", nil)...)
 	}
@@ -588,7 +589,7 @@ func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		n := v.ByID(is.ID)
 		hasBothNames := n != nil && n.Conf.Name != "" && is.Name != ""
 		if hasBothNames && is.Name != n.Conf.Name {
-			ps.WarnWith(problem.CodeHostname, n.Name,
+			ps.Warn(problem.CodeHostname, n.Name,
 				howto.If("To change the name everywhere, use rename (this also works after the edit)",
 					howto.Tool("rename", n.Name, is.Name)),
 				"this renames the node only in corosync.conf: %s", lost)

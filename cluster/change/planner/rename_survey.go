@@ -20,6 +20,7 @@ import (
 	"clusterctl/cluster/workload/ceph"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
@@ -50,7 +51,7 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 	isOnlyDigits := strings.Trim(s.Name, "0123456789.") == ""
 	isWellFormed := machine.IsNodeName(s.Name) && len(s.Name) <= 64 && !isOnlyDigits
 	if !isWellFormed || node.SameLabel(s.Name, "localhost") {
-		ps.Add(problem.CodeBadName, "", "Use up to 64 letters, digits, '-' and '.', including at least one letter.",
+		ps.Add(problem.CodeBadName, "", howto.Step("Use up to 64 letters, digits, '-' and '.', including at least one letter"),
 			"invalid host name %q", s.Name)
 		return nil, "", ps
 	}
@@ -226,7 +227,7 @@ func (s NameSurvey) resolved(on, name string) []netip.Addr {
 func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from, to string) {
 	daemons := ceph.ParseHost(s.Nodes[n.Name]).Daemons
 	if len(daemons) > 0 || s.text(n.Name, "ceph-managers") != "" {
-		ps.Add(problem.CodeCeph, n.Name, "Remove the Ceph daemons from the node first, and recreate them after the rename.",
+		ps.Add(problem.CodeCeph, n.Name, howto.Step("Remove the Ceph daemons from the node first, and recreate them after the rename"),
 			"the node has Ceph daemons (%s), which are tied to its host name", cmp.Or(problem.AndList(daemons), "a manager"))
 	}
 
@@ -238,13 +239,13 @@ func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from
 			strangers = append(strangers, name)
 		}
 		if v.Node(name).Facts == nil {
-			ps.WarnWith(problem.CodeLeftToDo, name, howToRenameLater(from, to),
+			ps.Warn(problem.CodeLeftToDo, name, howToRenameLater(from, to),
 				"the node is unreachable, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
 	}
 
 	if len(strangers) > 0 { // Proxmox VE takes that address for the node's own
-		ps.Report(!v.IsPVE(), problem.New(problem.Error, problem.CodeNames, "", "Correct /etc/hosts or DNS, or choose a different name.",
+		ps.Report(!v.IsPVE(), problem.New(problem.Error, problem.CodeNames, "", howto.Step("Correct /etc/hosts or DNS, or choose a different name"),
 			"on %s, the name %s resolves to an address that does not belong to %s", problem.NamesOrCount(strangers), to, n.Name))
 	}
 }

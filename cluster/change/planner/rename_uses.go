@@ -51,7 +51,7 @@ func (r *renaming) checkFiles() {
 	}
 
 	if len(paths) > 0 {
-		r.problems.Warn(problem.CodeLeftToDo, "", "If these files refer to the node, edit them manually.",
+		r.problems.Warn(problem.CodeLeftToDo, "", howto.Step("If these files refer to the node, edit them manually"),
 			"the following files mention %s and will not be changed: %s", problem.AndList(r.query()), problem.AndList(paths))
 	}
 }

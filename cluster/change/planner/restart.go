@@ -32,7 +32,7 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		if view.IsActive(n) {
 			chosen = append(chosen, n)
 		} else {
-			stopped.WarnWith(problem.CodeNoRunning, n.Name, howto.Step("To start the node, run", howto.Tool("start", n.Name)),
+			stopped.Warn(problem.CodeNoRunning, n.Name, howto.Step("To start the node, run", howto.Tool("start", n.Name)),
 				"skipping this node: corosync is not running")
 		}
 	}
@@ -95,11 +95,11 @@ func checkRestartApart(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 
 		others := problem.NamesOrCount(v.NamesIn(view.Partitions(v)[0]))
 		if !pacemaker.Runs(n.Facts) {
-			ps.WarnWith(problem.CodePartition, n.Name, findCause,
+			ps.Warn(problem.CodePartition, n.Name, findCause,
 				"the node is cut off from %s, and will not rejoin after the restart unless corosync itself is the cause", others)
 			continue
 		}
-		ps.AddWith(problem.CodePartition, n.Name,
+		ps.Add(problem.CodePartition, n.Name,
 			howto.Join(findCause, howto.Or("Alternatively, stop the node now, and start it once the network is repaired",
 				howto.Tool("stop", n.Name), howto.Tool("start", n.Name))),
 			"the node is cut off from %s and will not rejoin, so Pacemaker could not be started again", others)

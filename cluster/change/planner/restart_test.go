@@ -213,7 +213,9 @@ func TestWhatStopsCorosyncIsRefusedWhereANodeWouldBeFenced(t *testing.T) {
 				v := clustertest.Running(t, 3, 3, tt.edit).View(t)
 				on(v.Nodes[1].Facts)
 				_, err := tt.plan(v)
-				refused := slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeFence && p.Node == "n2" && p.Remedy != "" })
+				refused := slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
+					return p.Code == problem.CodeFence && p.Node == "n2" && p.Remedy.String() != ""
+				})
 				if refused != tt.refused || !tt.refused && err != nil {
 					t.Errorf("refused: %t, want %t; %v", refused, tt.refused, err)
 				}

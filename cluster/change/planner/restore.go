@@ -51,13 +51,13 @@ func NewRestoring(a *backupfile.Archive, asked []machine.NodeSpec) (*Restoring, 
 		})
 		switch {
 		case i < 0:
-			ps.Add(problem.CodeNoSuchNode, n.Name, fmt.Sprintf("Name the machine after a node in the backup (%s).", problem.OrList(names)),
+			ps.Add(problem.CodeNoSuchNode, n.Name, howto.Say(fmt.Sprintf("Name the machine after a node in the backup (%s).", problem.OrList(names))),
 				"no such node in the backup")
 		case n.ID != 0 && n.ID != a.Nodes[i].ID:
-			ps.Add(problem.CodeBadID, n.Name, "Omit the id option.",
+			ps.Add(problem.CodeBadID, n.Name, howto.Step("Omit the id option"),
 				"the node has id %d in the backup, and the id cannot be changed", a.Nodes[i].ID)
 		case r.hasNode(a.Nodes[i].ID):
-			ps.Add(problem.CodeDuplicate, n.Name, "Specify each node only once.",
+			ps.Add(problem.CodeDuplicate, n.Name, howto.Step("Specify each node only once"),
 				"node %s is specified more than once", a.Nodes[i].Name)
 		default:
 			name := machineName(a.Nodes[i])
@@ -105,7 +105,7 @@ func (r *Restoring) CheckNotOld(ps *problem.Problems, f *node.Facts) bool {
 		isOld = isOld || f.Conf.IsOfCluster() && key != nil && node.Hash(key) == f.Key.Hash
 	}
 	if isOld {
-		ps.AddWith(problem.CodeExists, f.Node,
+		ps.Add(problem.CodeExists, f.Node,
 			howto.Join(
 				howto.OrIf("If the cluster is still working, add the reinstalled nodes back instead",
 					howto.Tool("-H", f.Node, "add", "NODE")),
@@ -126,7 +126,7 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	for _, f := range facts {
 		isNew := r.CheckNotOld(&ps, f)
 		if isNew && f.Conf.IsOfCluster() {
-			ps.Add(problem.CodeOtherCluster, f.Node, "Remove the node from that cluster first.",
+			ps.Add(problem.CodeOtherCluster, f.Node, howto.Step("Remove the node from that cluster first"),
 				"this machine already belongs to cluster %s", f.Conf.ClusterName())
 		}
 	}
@@ -151,11 +151,11 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 	}
 
 	if err := r.editConf(&ps, v); err != nil {
-		ps.Add(problem.CodeConfEdit, "", "", "failed to adapt the corosync.conf from the backup: %v", err)
+		ps.Add(problem.CodeConfEdit, "", howto.None, "failed to adapt the corosync.conf from the backup: %v", err)
 		return nil, ps.Err()
 	}
 	if !spec.isEncrypted() {
-		ps.Warn(problem.CodeKeyUnused, "", "Keep the old nodes powered off.",
+		ps.Warn(problem.CodeKeyUnused, "", howto.Step("Keep the old nodes powered off"),
 			"the cluster does not use an authkey, so the old nodes could join it")
 	}
 

@@ -39,7 +39,7 @@ func (r *Restoring) editConf(ps *problem.Problems, v *view.View) error {
 func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	// it may have survived, and its CIB or /etc/pve must not replace the restored one
 	for _, old := range view.ParkedIn(r.Backup.Conf) {
-		ps.WarnWith(problem.CodeAfterRestore, old.Label(),
+		ps.Warn(problem.CodeAfterRestore, old.Label(),
 			howto.If("Reinstall the node, then add it again", howto.Tool("add", old.Label())),
 			"the node will not be restored, because it was parked")
 		view.DropParked(v.Conf, old.Label())
@@ -48,7 +48,7 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	for _, old := range r.Backup.Conf.Config().Nodes {
 		n := v.ByID(old.ID)
 		if n == nil {
-			ps.WarnWith(problem.CodeAfterRestore, old.Label(),
+			ps.Warn(problem.CodeAfterRestore, old.Label(),
 				howto.If("Add the node once a replacement machine is available", howto.Tool("add", old.Label())),
 				"the node will not be restored, because it was not specified")
 			err = errors.Join(err, v.Conf.RemoveNode(old.ID))
@@ -88,7 +88,7 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			l := linkPlan{LinkChange: LinkChange{Number: link}, v: v, conf: old}
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
-			ps.WarnWith(problem.CodeAfterRestore, "",
+			ps.Warn(problem.CodeAfterRestore, "",
 				howto.If("To add the link later, run", howto.Tool("link", "add", strconv.Itoa(link), "CIDR")),
 				"link %d will not be restored: no addresses were specified, and none could be chosen unambiguously from the link's network",
 				link)
@@ -108,7 +108,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	old := r.Backup.Conf.Config()
 	device := old.Quorum.Device
 	if device != nil && !r.HasArbiter() {
-		ps.WarnWith(problem.CodeAfterRestore, "",
+		ps.Warn(problem.CodeAfterRestore, "",
 			howto.If("To add a quorum device later, run", howto.Tool("qdevice", "add", "HOST", "--prepare")),
 			"the quorum device will not be restored: it requires two or more nodes and a reachable arbiter (%s) with corosync-qnetd",
 			device.Host)
@@ -122,7 +122,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 		return err
 	}
 	if view.CountVoters(conf) == 0 {
-		ps.Add(problem.CodeBadVotes, "", "Give at least one node a vote, as in NAME,votes=1.",
+		ps.Add(problem.CodeBadVotes, "", howto.Step("Give at least one node a vote, as in NAME,votes=1"),
 			"no node has a vote, so the cluster could never be quorate")
 	}
 

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // noteUnloaded warns of the earlier edits that a rollout activates along with its own change.
@@ -32,7 +33,7 @@ func (r *rollout) noteUnloaded() error {
 		switch {
 		case len(u.Changes) == 0:
 		case u.IsReloadable() || p.StopsAll():
-			ps.Warn(problem.CodeConfigPending, "", "",
+			ps.Warn(problem.CodeConfigPending, "", howto.None,
 				"this will also apply an earlier edit that corosync has not loaded yet (%s)", u.Describe())
 		default:
 			isHarmless := !u.SplitsCluster() || u.IsOnlyKey() && !p.Starts() // only a node that starts reads the key

@@ -232,7 +232,8 @@ func (r *rollout) checkOrder(what string, o order) error {
 	if r.force || r.isLastSpareVote(o.losses) {
 		view.NoteLowest(r.plan, loss.Tally)
 		if loss.IsBrief {
-			r.plan.Notes.Warn(problem.CodeQuorum, "", "", "a node will lose quorum for a moment, until corosync has lowered the expected votes")
+			r.plan.Notes.Warn(problem.CodeQuorum, "", howto.None,
+				"a node will lose quorum for a moment, until corosync has lowered the expected votes")
 		}
 		return nil
 	}
@@ -242,15 +243,15 @@ func (r *rollout) checkOrder(what string, o order) error {
 	remedy := howto.Join(howToRegainVotes(r.view), r.howToRemoveDeadFirst())
 	switch version, waits := findWaitForAll(r.view); {
 	case waits && loss.Tally.Votes >= loss.Tally.Quorum:
-		ps.AddWith(problem.CodeQuorum, "", r.howToEndWaiting(),
+		ps.Add(problem.CodeQuorum, "", r.howToEndWaiting(),
 			"cannot %s without losing quorum: with wait_for_all, corosync %s requires all votes after a reload (%d of %d present)",
 			what, version, loss.Tally.Votes, loss.Tally.Expected)
 	case loss.IsBrief:
-		ps.AddWith(problem.CodeQuorum, "", remedy,
+		ps.Add(problem.CodeQuorum, "", remedy,
 			"cannot %s: the cluster could lose quorum during the reload (%d of %d votes, %d required)",
 			what, loss.Tally.Votes, loss.Tally.Expected, loss.Tally.Quorum)
 	default:
-		ps.AddWith(problem.CodeQuorum, "", remedy, "cannot %s: the cluster would lose quorum (%d of %d votes, %d required)",
+		ps.Add(problem.CodeQuorum, "", remedy, "cannot %s: the cluster would lose quorum (%d of %d votes, %d required)",
 			what, loss.Tally.Votes, loss.Tally.Expected, loss.Tally.Quorum)
 	}
 	return ps

@@ -128,7 +128,7 @@ func TestNoVoteIsSetAtRuntimeIfASplitWouldGiveASecondQuorum(t *testing.T) {
 func wantRemovalFirst(t *testing.T, err error, dead string) {
 	t.Helper()
 	ps := problem.ProblemsOf(err).Errors()
-	if len(ps) != 1 || ps[0].Code != problem.CodeQuorum || !strings.Contains(ps[0].Remedy, "delnode --offline "+dead) {
+	if len(ps) != 1 || ps[0].Code != problem.CodeQuorum || !strings.Contains(ps[0].Remedy.String(), "delnode --offline "+dead) {
 		t.Errorf("want a refusal that advises removing %s, got %v", dead, err)
 	}
 }

@@ -67,7 +67,7 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 		return nil
 	}
 	if s.All && len(s.Nodes) > 0 {
-		ps.Add(problem.CodeBadOption, "", "Specify either --all or a list of nodes.",
+		ps.Add(problem.CodeBadOption, "", howto.Step("Specify either --all or a list of nodes"),
 			"--all cannot be combined with node names (%s)", problem.AndList(s.Nodes))
 		return nil
 	}
@@ -91,7 +91,7 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 	}
 
 	if len(chosen) == 0 && len(*ps) == 0 {
-		ps.AddWith(problem.CodeBadOption, "",
+		ps.Add(problem.CodeBadOption, "",
 			howto.Join(
 				howto.Step("Specify one or more nodes", howto.Tool(verb, "NODE...")),
 				howto.Or("Alternatively, select all nodes", howto.Tool(verb, "--all")),
@@ -142,18 +142,18 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	running := v.RunningMembers(nil)
 	warnOfApart(&p.Notes, v, nodes)
 	if s.All && s.startsInTurn(v, stopped) {
-		p.Notes.WarnWith(problem.CodeExpected, "",
+		p.Notes.Warn(problem.CodeExpected, "",
 			howto.If("If that happens, start the remaining nodes by name", howto.Tool("start", "NODE...")),
 			"%s could form their own quorum, so they will start one at a time; if one does not join, those after it stay stopped",
 			problem.NamesOrCount(node.MemberNames(stopped)))
 	}
 	switch {
 	case len(stopped) > 0 && !onStarted.Quorate:
-		p.Notes.WarnWith(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
+		p.Notes.Warn(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
 			"the cluster will not be quorate (%d of %d votes, %d required)%s",
 			onStarted.Votes, onStarted.Expected, onStarted.Quorum, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(members))))
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
-		p.Notes.WarnWith(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
+		p.Notes.Warn(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
 			"corosync is running, but the cluster is not quorate (%d of %d votes present)%s",
 			before.Votes, before.Expected, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(running))))
 	}
@@ -246,7 +246,7 @@ func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
 func warnOfApart(ps *problem.Problems, v *view.View, nodes []string) {
 	for _, n := range v.NodesIn(view.Apart) {
 		if v.IsQuorate() && slices.Contains(nodes, n.Name) {
-			ps.WarnWith(problem.CodePartition, n.Name, howto.Step("To find the cause, run", howto.Tool("doctor")),
+			ps.Warn(problem.CodePartition, n.Name, howto.Step("To find the cause, run", howto.Tool("doctor")),
 				"corosync is already running, but the node is cut off from the quorate partition")
 		}
 	}
@@ -376,7 +376,7 @@ func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 		return isAffected && !isCountedAsGone && !slices.Contains(p.Seen, n)
 	}
 	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 {
-		warning := problem.New(problem.Warning, problem.CodeQuorum, "", "",
+		warning := problem.New(problem.Warning, problem.CodeQuorum, "", howto.None,
 			"cannot tell whether this stop takes quorum away from %s, whose state cannot be read", problem.NamesOrCount(view.NamesOf(unsure)))
 		if staying := lists.Without(view.NamesOf(unsure), stopping); len(staying) > 0 {
 			warning = warning.AsHarm(staying...)
@@ -409,10 +409,10 @@ func NotStarted(v *view.View) problem.Problems {
 	for _, n := range left {
 		if !n.IsRead() {
 			startLater := howto.If("Once the node is reachable, start it", howto.Tool("start", "--all"))
-			ps.AddWith(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, howto.Step("Bring the node back online")), startLater),
+			ps.Add(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, howto.Step("Bring the node back online")), startLater),
 				"not started because the node is unreachable; %s", kept)
 		} else {
-			ps.AddWith(problem.CodeReinstalled, n.Name, v.NewMachine(n).HowTo(),
+			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Remedy,
 				"not started because the node has no cluster configuration; %s", kept)
 		}
 	}

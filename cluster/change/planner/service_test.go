@@ -95,7 +95,7 @@ func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
 	v := w.View(t)
 	v.Nodes[2].Facts.Units["corosync-qdevice"] = node.Unit{Loaded: true, Active: "activating"}
 	commands := []string{"clusterctl stop n3", "clusterctl conf sync", "clusterctl start n3"}
-	if ps := status.New(v).Problems; len(ps) == 0 || !slices.Equal(ps[0].HowTo().Lines(), commands) {
+	if ps := status.New(v).Problems; len(ps) == 0 || !slices.Equal(ps[0].Remedy.Lines(), commands) {
 		t.Errorf("status: %v", ps)
 	}
 	p, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)

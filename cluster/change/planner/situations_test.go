@@ -89,9 +89,9 @@ func judgeAnswer(answers *tally.Tally, s clustertest.Situation, command string, 
 		}
 		answers.Add(command, kind+" "+string(found.Code))
 		answers.Add("message", found.Message)
-		answers.AddFields("remedy", found.HowTo().Lines())
+		answers.AddFields("remedy", found.Remedy.Lines())
 		answers.AddFields("about", found.Node)
-		if strings.Contains(found.Message+found.Remedy, "%!") {
+		if strings.Contains(found.Message+found.Remedy.String(), "%!") {
 			wrong = errors.Join(wrong, fmt.Errorf("malformed text: %s", found))
 		}
 	}

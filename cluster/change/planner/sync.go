@@ -135,12 +135,12 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		howto.Step("Then synchronize from that node", howto.Tool("conf", "sync", "--from", "NODE")),
 	)
 	if sy.mainPartition() == nil || !sy.mainPartition().IsQuorate() {
-		ps.AddWith(problem.CodeNotQuorate, "", remedy,
+		ps.Add(problem.CodeNotQuorate, "", remedy,
 			"cannot determine which corosync.conf is correct: no partition is quorate")
 		return nil
 	}
 	if rivals := sy.rivalsWithQuorum(); len(rivals) > 0 {
-		ps.AddWith(problem.CodeConfigDrift, "",
+		ps.Add(problem.CodeConfigDrift, "",
 			howto.Join(howto.Step("First reconnect the partitions, or stop corosync on the side that has the wrong file"), remedy),
 			"%s and %s are both quorate, but have different corosync.conf files with the same config_version",
 			sy.runs[0].Name, rivals[0].Name)
@@ -155,10 +155,10 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		remedy = sy.view.HowToSync("corosync.conf")
 	}
 	if len(sy.runs) == 0 {
-		ps.AddWith(problem.CodeConfigPending, "", remedy,
+		ps.Add(problem.CodeConfigPending, "", remedy,
 			"corosync.conf has been modified on every member since corosync loaded it")
 	} else {
-		ps.AddWith(problem.CodeConfigDrift, "", remedy,
+		ps.Add(problem.CodeConfigDrift, "", remedy,
 			"%s and %s have different corosync.conf files, although both match the running config_version", sy.runs[0].Name, sy.runs[1].Name)
 	}
 	return nil
@@ -204,7 +204,7 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 	switch files.Verdict(n.Facts) {
 	case view.FileMissing, view.FileDefault, view.FileInvalid:
 		p := files.Problem(n)
-		p.SetRemedy("Choose a different source node, or fix corosync.conf on this one.")
+		p.SetRemedy(howto.Step("Choose a different source node, or fix corosync.conf on this one"))
 		*ps = append(*ps, *p)
 		return nil
 	}
@@ -276,7 +276,7 @@ func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed b
 // checkUnlisted refuses to continue without a member that the configuration does not list.
 func checkUnlisted(n *view.Node, ps *problem.Problems) {
 	if view.IsActive(n) && n.Conf != nil {
-		ps.AddWith(problem.CodeUnknownMember, n.Name,
+		ps.Add(problem.CodeUnknownMember, n.Name,
 			howto.Join(
 				howto.Step("Remove the node from the cluster first", howto.Tool("delnode", n.Name)),
 				howto.Or("Alternatively, choose a different source node"),
@@ -284,7 +284,7 @@ func checkUnlisted(n *view.Node, ps *problem.Problems) {
 			"the node is a cluster member, but is not listed in the source corosync.conf")
 		return
 	}
-	ps.WarnWith(problem.CodeEditedConfig, n.Name,
+	ps.Warn(problem.CodeEditedConfig, n.Name,
 		howto.Join(howto.Step("Add the node", howto.Tool("add", n.Name)),
 			howto.Or("Alternatively, remove it", howto.Tool("delnode", n.Name))),
 		"skipping this node: it is not listed in the source corosync.conf")
@@ -297,10 +297,10 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 	separatedNodes := lists.Filter(sy.keys, func(name string) bool { return view.IsActive(sy.view.Node(name)) })
 	switch {
 	case len(sy.parts) > 1:
-		ps.AddWith(problem.CodePartition, "", sy.view.HowToEndSplit(),
+		ps.Add(problem.CodePartition, "", sy.view.HowToEndSplit(),
 			"the cluster is split into %d partitions with different configurations", len(sy.parts))
 	case len(separatedNodes) > 0 && (sy.view.NeedsKeyFile(sy.view.Conf) || sy.view.NeedsKeyFile(source)):
-		ps.AddWith(problem.CodeKeyDrift, "",
+		ps.Add(problem.CodeKeyDrift, "",
 			howto.Step("Stop corosync on "+problem.AndList(separatedNodes)+" first, then run this command again",
 				howto.Tool(append([]string{"stop"}, separatedNodes...)...)),
 			"a reload would disconnect %s because of an authkey mismatch", problem.AndList(separatedNodes))
@@ -310,7 +310,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 		halfAdded, _ := sy.view.HalfAdded()
 		for _, c := range corosyncconf.Compare(sy.withIDs(sy.runs[0].Facts.Conf.File), sy.withIDs(source), sy.view.Release()) {
 			if c.Effect > corosyncconf.Reload || c.Node && len(halfAdded) == 0 {
-				ps.AddWith(problem.CodeNeedsRestart, "",
+				ps.Add(problem.CodeNeedsRestart, "",
 					howto.Join(
 						howto.Step("To revert the file, synchronize without --from", howto.Tool("conf", "sync")),
 						howto.Or("To make this kind of change, use the link, add and delnode commands, or run",
@@ -526,7 +526,7 @@ func (sy *syncing) withColdSync(refusals problem.Problems) problem.Problems {
 	coldSync := howto.OrIf("If the missing nodes cannot join, restart the whole cluster with this configuration, which causes an outage",
 		howto.Tool("stop", "--all"), copyFiles, howto.Tool("start", "--all"))
 	for i, p := range refusals {
-		refusals[i].SetHowTo(howto.Join(p.HowTo(), coldSync))
+		refusals[i].SetRemedy(howto.Join(p.Remedy, coldSync))
 	}
 	return refusals
 }
@@ -578,7 +578,7 @@ func checkMembersShareKey(v *view.View) error {
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeKeyDrift, "", v.HowToSyncKey(), "cannot determine which authkey is correct: the members have different keys")
+	ps.Add(problem.CodeKeyDrift, "", v.HowToSyncKey(), "cannot determine which authkey is correct: the members have different keys")
 	return ps
 }
 
@@ -599,7 +599,7 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 	}
 
 	var ps problem.Problems
-	ps.AddWith(problem.CodeKeyDrift, n.Name,
+	ps.Add(problem.CodeKeyDrift, n.Name,
 		howto.Step("First copy the cluster's authkey to the node, then synchronize again with that node as the source",
 			v.SyncCommand(), howto.Tool("conf", "sync", "--from", n.Name)),
 		"the node's authkey differs from the one that the members are using")

@@ -188,7 +188,7 @@ func (r VoteRisk) Warning() problem.Problem {
 	case RiskHalvesReset:
 		message = "if the cluster splits into equal halves, neither half has quorum and diskless sbd resets all nodes"
 	}
-	return problem.NewWith(problem.Warning, code, "", remedy, "%s", message)
+	return problem.New(problem.Warning, code, "", remedy, "%s", message)
 }
 
 // checkFoundingVotes warns of what one failure does to a new cluster, or refuses it.
@@ -202,7 +202,7 @@ func (s CreateSpec) checkFoundingVotes(ps *problem.Problems, facts []*node.Facts
 			*ps = append(*ps, risk.Warning())
 		}
 	case RiskTwoNodeReset:
-		ps.Add(problem.CodeTwoNode, "", "Omit --two-node yes so that the cluster uses auto_tie_breaker instead.",
+		ps.Add(problem.CodeTwoNode, "", howto.Step("Omit --two-node yes so that the cluster uses auto_tie_breaker instead"),
 			"%s", risk.Warning().Message)
 	default:
 		*ps = append(*ps, risk.Warning())
@@ -253,11 +253,11 @@ func (c newVotes) check(ps *problem.Problems) {
 
 	addsSecondVoter := votersBefore == 1 && votersAfter > 1 && len(c.joining) > 0
 	if setup.disklessSBD && addsSecondVoter {
-		ps.Warn(problem.CodeTwoNode, "", "",
+		ps.Warn(problem.CodeTwoNode, "", howto.None,
 			"if the second node fails while it is being added, or the operation is rolled back, diskless sbd may reset the first node")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
-		ps.AddWith(problem.CodeQuorum, "",
+		ps.Add(problem.CodeQuorum, "",
 			howto.Step("Enable wait_for_all first", howto.Tool("conf", "set", "quorum.wait_for_all", "1", "--restart")),
 			"corosync would not start: with an odd number of votes, auto_tie_breaker and last_man_standing require wait_for_all")
 	}
@@ -299,33 +299,33 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, before corosyncconf.
 	switch {
 	case risk == RiskLastReset && c.parks:
 		p.Severity = problem.Error
-		p.SetHowTo(beforeRemoval)
+		p.SetRemedy(beforeRemoval)
 	case risk == RiskLastReset && isRemoval && c.force: // --force is consent to this
 	case risk == RiskLastReset && isRemoval:
-		p.SetHowTo(beforeRemoval)
+		p.SetRemedy(beforeRemoval)
 		p = p.AsHarm()
 	case shrinks && slices.Contains([]VoteRisk{RiskHAReset, RiskLastReset, RiskWinnerNeeded}, risk):
 		p = p.AsHarm()
 	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
 		p.Severity = problem.Error
-		p.SetHowTo(howto.Join(disableTwoNode, beforeRemoval))
+		p.SetRemedy(howto.Join(disableTwoNode, beforeRemoval))
 	case risk == RiskTwoNodeReset && survivor == nil && c.view.Conf.Config().Quorum.TwoNode:
 		p.Severity = problem.Error
-		p.SetHowTo(howto.Join(disableTwoNode, p.HowTo()))
+		p.SetRemedy(howto.Join(disableTwoNode, p.Remedy))
 	case risk == RiskTwoNodeReset && survivor == nil:
 		p.Severity = problem.Error
-		p.SetHowTo(howto.Join(howto.Step("Leave two_node disabled"), p.HowTo()))
+		p.SetRemedy(howto.Join(howto.Step("Leave two_node disabled"), p.Remedy))
 	case risk == RiskTwoNodeReset && hasSeenMember(survivor.Facts.Runtime, missing.ID):
 		p.Severity = problem.Error
 		p.Message = fmt.Sprintf("%s needs two_node to be quorate on its own, but diskless sbd would then reset it immediately", survivor.Name)
-		p.SetHowTo(howto.Join(
+		p.SetRemedy(howto.Join(
 			howto.Step(fmt.Sprintf("Bring %s back online", missing.Label())),
 			howto.OrIf(fmt.Sprintf("If %s has failed permanently, restart sbd as follows (this stops all resources)", missing.Label())),
 			howto.Step("First stop the cluster services on "+survivor.Name, howto.On(survivor.Name, "systemctl stop pacemaker corosync")),
 			howto.Step("Then start them again, and retry the original command", howto.Tool("start", survivor.Name)),
 		))
 	case survivor != nil && !setup.allowsTwoNode() && c.after.Quorum.TwoNode:
-		p.SetHowTo(WhileAlone(c.view, survivor, missing))
+		p.SetRemedy(WhileAlone(c.view, survivor, missing))
 		if losesDevice { // nobody has asked for two_node, and it outlasts the absence of the other node
 			p.Code = problem.CodeSecondQuorum
 			p = p.AsHarm(missing.Label())

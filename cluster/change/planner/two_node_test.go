@@ -512,7 +512,7 @@ func TestALeftoverTwoNodeIsRefusedWithTheCommandThatRemovesIt(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, func(f *corosyncconf.File) error { return f.SetTwoNode(true) })
 	_, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}}, disklessHosts.on(w.View(t), "n3"))
 	if ps := problem.ProblemsOf(err); len(ps) != 1 ||
-		slices.Index(ps[0].HowTo().Lines(), "clusterctl conf unset quorum.two_node") != 0 {
+		slices.Index(ps[0].Remedy.Lines(), "clusterctl conf unset quorum.two_node") != 0 {
 		t.Errorf("got %v", err)
 	}
 	if _, err := dryrun.ChangeConf(twoNodeTo(false), disklessHosts.on(w.View(t))); err != nil {

@@ -54,7 +54,7 @@ func planReturnOfN2(t *testing.T, verb string, state *crm.State, stopped ...stri
 
 func fencingRemedyOf(ps problem.Problems, name string) string {
 	if i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeFenced && p.Node == name }); i >= 0 {
-		return ps[i].Advice()
+		return ps[i].Remedy.String()
 	}
 	return ""
 }

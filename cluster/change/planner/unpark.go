@@ -99,7 +99,7 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 		case i < 0:
 			v.RefuseUnknownNode(ps, name)
 		case !view.IsActive(&v.Nodes[i]):
-			ps.AddWith(problem.CodeBadOption, name, howto.Step("Start this node separately first", howto.Tool("start", name)),
+			ps.Add(problem.CodeBadOption, name, howto.Step("Start this node separately first", howto.Tool("start", name)),
 				"cannot be started in the same command as the parked node %s", parked[0].Name)
 		}
 	}
@@ -109,7 +109,7 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	if !n.IsRead() {
 		p := view.NodeProblem(n.Name, n.Err)
-		p.SetHowTo(v.HowToReach(n,
+		p.SetRemedy(v.HowToReach(n,
 			howto.Join(howto.Step("Power on the node"), howToEditRecord("If its address has changed, correct it in the %s section"))))
 		*ps = append(*ps, p)
 		return false
@@ -119,17 +119,17 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	view.CheckIdle(ps, n.Facts, n.Name)
 	switch other := v.ByID(n.Conf.ID); {
 	case !n.Facts.Conf.IsOfCluster():
-		ps.AddWith(problem.CodeReinstalled, n.Name,
+		ps.Add(problem.CodeReinstalled, n.Name,
 			howto.Step("Remove the node, then add it again", howto.Tool("delnode", n.Name), howto.Tool("add", n.Name)),
 			"the node was reinstalled or lost its cluster configuration while it was parked")
 	case n.Facts.MayRunCorosync():
-		ps.AddWith(problem.CodeCorosync, n.Name, howto.Step("Stop corosync first", view.CommandOnNode(n, "systemctl stop corosync")),
+		ps.Add(problem.CodeCorosync, n.Name, howto.Step("Stop corosync first", view.CommandOnNode(n, "systemctl stop corosync")),
 			"corosync is running even though the node is parked")
 	case other != nil:
-		ps.AddWith(problem.CodeDuplicate, n.Name, howToEditRecord("Assign the parked node an unused id in the %s section").AsAlternative(""),
+		ps.Add(problem.CodeDuplicate, n.Name, howToEditRecord("Assign the parked node an unused id in the %s section").AsAlternative(""),
 			"node id %d is now used by %s", n.Conf.ID, other.Name)
 	case v.FindParked(n.Name).IsRemoteInCIB && !pacemaker.CanChangeCIB(v, nil):
-		ps.AddWith(problem.CodePacemaker, n.Name, howToStartPacemaker(),
+		ps.Add(problem.CodePacemaker, n.Name, howToStartPacemaker(),
 			"cannot unpark the node: this requires a CIB update, but Pacemaker is not running on any member")
 	}
 	return true
@@ -160,14 +160,14 @@ func placeParked(ps *problem.Problems, v *view.View, parked []*view.Node, facts 
 		var found problem.Problems
 		maps.Copy(entry.Addrs, machine.AddressesBeside(machine.NodeSpec{Name: n.Name}, &found, moved, networks, n.Facts, all))
 		for _, p := range found {
-			p.SetHowTo(howto.Join(
+			p.SetRemedy(howto.Join(
 				howto.Step("Give the node an address in the link's network"),
 				howToEditRecord("Alternatively, set the correct address in the %s section").AsAlternative(""),
 			))
 			*ps = append(*ps, p)
 		}
 		if was := v.FindParked(n.Name).Label(); len(found) == 0 && entry.Label() != was {
-			ps.AddWith(problem.CodeParked, n.Name, howToEditRecord("Give the node a name in the %s section"),
+			ps.Add(problem.CodeParked, n.Name, howToEditRecord("Give the node a name in the %s section"),
 				"the node has no name, and its first address would change to %s", entry.Label())
 		}
 		if view.NeedsEqualVotes(conf) {

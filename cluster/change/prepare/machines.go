@@ -173,10 +173,10 @@ func (m *bareMachine) checkHasNoCluster(ps *problem.Problems) {
 	switch name := m.facts.Node; {
 	case !m.facts.Conf.IsOfCluster():
 	case m.facts.Runtime != nil:
-		ps.Add(problem.CodeOtherCluster, name, "Install Pacemaker on the node manually, or remove the node from its current cluster first.",
+		ps.Add(problem.CodeOtherCluster, name, howto.Step("Install Pacemaker on the node manually, or remove the node from its current cluster first"),
 			"the node is already running corosync in a cluster; Pacemaker would join that cluster as soon as it is installed")
 	default:
-		ps.AddWith(problem.CodeOtherCluster, name,
+		ps.Add(problem.CodeOtherCluster, name,
 			howto.Step("Rename the file on the node", howto.Shell(ssh.Quote("mv", node.ConfPath, node.ConfPath+".old"))),
 			"%s is left over from a previous cluster; corosync would start with this file as soon as it is installed", node.ConfPath)
 	}
@@ -198,15 +198,15 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 		}
 		machine.CheckRoom(ps, m.facts, name, room)
 		if e.Distribution == nil {
-			ps.Add(problem.CodeNotInstalled, name, fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks)),
+			ps.Add(problem.CodeNotInstalled, name, howto.Say(fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks))),
 				"automatic package installation is not supported on %s", m.facts.OS)
 		} else if what, command := e.MissingRepository(); what != "" {
-			ps.AddWith(problem.CodePackages, name, howto.Step("Enable the "+repositoryName(what)+" on the node", howto.Shell(command)),
+			ps.Add(problem.CodePackages, name, howto.Step("Enable the "+repositoryName(what)+" on the node", howto.Shell(command)),
 				"cannot install %s: the %s is not enabled", problem.AndList(lacks), repositoryName(what))
 		}
 	}
 	if lacks := e.Lacks(m.extras); len(lacks) > 0 && e.Distribution == nil {
-		ps.Warn(problem.CodeLeftToDo, name, fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks)),
+		ps.Warn(problem.CodeLeftToDo, name, howto.Say(fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks))),
 			"some packages used by the other nodes are missing, and automatic installation is not supported on %s", m.facts.OS)
 	}
 	if !e.Synchronized {
@@ -214,7 +214,7 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 		if e.Distribution != nil {
 			remedy = howto.Step("Set up NTP on the node", howto.Shell(e.Distribution.SynchronizeCommand()))
 		}
-		ps.WarnWith(problem.CodeClock, name, remedy, "the system clock is not synchronized")
+		ps.Warn(problem.CodeClock, name, remedy, "the system clock is not synchronized")
 	}
 	for _, ports := range m.ports {
 		if f := e.BlockedBy(ports); f != nil {
@@ -227,7 +227,7 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 				}
 				remedy = opening.HowTo().Reworded(forTCP)
 			}
-			ps.WarnWith(problem.CodeFirewall, name, remedy,
+			ps.Warn(problem.CodeFirewall, name, remedy,
 				"a firewall is blocking %s, and clusterctl cannot determine which tool manages the rules (%s)", ports, f)
 		}
 	}
@@ -247,10 +247,10 @@ func noteLeftovers(ps *problem.Problems, f *node.Facts) {
 	switch {
 	case live > 0: // it is in use
 	case own != "":
-		ps.Warn(problem.CodeOtherCluster, f.Node, remedy, "%s is left over from cluster %s", node.ConfPath, own)
+		ps.Warn(problem.CodeOtherCluster, f.Node, howto.Say(remedy), "%s is left over from cluster %s", node.ConfPath, own)
 	case f.Conf.IsOfCluster():
-		ps.Warn(problem.CodeOtherCluster, f.Node, remedy, "%s is left over from an unnamed cluster", node.ConfPath)
+		ps.Warn(problem.CodeOtherCluster, f.Node, howto.Say(remedy), "%s is left over from an unnamed cluster", node.ConfPath)
 	case f.Key.Exists:
-		ps.Warn(problem.CodeKeyExists, f.Node, remedy, "%s is left over from a previous cluster", node.KeyPath)
+		ps.Warn(problem.CodeKeyExists, f.Node, howto.Say(remedy), "%s is left over from a previous cluster", node.KeyPath)
 	}
 }

@@ -20,7 +20,7 @@ func TestOnlyTheFileOfAnEarlierClusterIsToBeMovedAside(t *testing.T) {
 	} {
 		var ps problem.Problems
 		m := &bareMachine{facts: &node.Facts{Node: "n4", Conf: conf, Runtime: corosync}}
-		if m.checkHasNoCluster(&ps); len(ps) != 1 || !strings.Contains(ps[0].Remedy, want) {
+		if m.checkHasNoCluster(&ps); len(ps) != 1 || !strings.Contains(ps[0].Remedy.String(), want) {
 			t.Errorf("got %v, want the remedy %q", ps, want)
 		}
 	}

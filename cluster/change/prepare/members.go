@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // PlanOpenPorts plans to open corosync's ports on nodes of a cluster, now and for the next boot.
@@ -30,7 +31,7 @@ func PlanOpenPorts(ctx context.Context, v *view.View, nodes map[string]node.Node
 		}
 	}
 	if len(p.Steps) == 0 {
-		return nil, problem.Problems{problem.New(problem.Error, problem.CodeFirewall, "", "Run the commands that doctor shows.",
+		return nil, problem.Problems{problem.New(problem.Error, problem.CodeFirewall, "", howto.Step("Run the commands that doctor shows"),
 			"cannot change the firewall rule that blocks corosync on %s", problem.AndList(names))}
 	}
 	return p, nil

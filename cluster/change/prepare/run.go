@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Run prepares the machines, with a journal under the name command. If it fails, the ports are
@@ -46,7 +47,7 @@ func (p *Preparation) RollBack(ctx context.Context, x operation.Executor, comman
 	})
 	var left problem.Problems
 	for _, failed := range problem.ProblemsOf(err) {
-		left.Add(problem.CodeNotRestored, failed.Node, "Remove the firewall rule on the node manually.", "%s", failed.Message)
+		left.Add(problem.CodeNotRestored, failed.Node, howto.Step("Remove the firewall rule on the node manually"), "%s", failed.Message)
 	}
 	_, committed := p.plan.FirstToUndo(len(p.plan.Steps) - 1)
 	switch {

@@ -22,33 +22,33 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 		switch n := v.Node(name); {
 		case !view.IsAmong(chosen, name) && v.StateOf(n).IsInPartition():
 			cause := view.NodeProblem(name, n.Err)
-			ps.WarnWith(cause.Code, name, cause.HowTo(), "this member cannot be checked during the operation: %s", cause.Message)
+			ps.Warn(cause.Code, name, cause.Remedy, "this member cannot be checked during the operation: %s", cause.Message)
 		case !view.IsAmong(chosen, name):
-			ps.Warn(problem.CodeOffline, name, "",
+			ps.Warn(problem.CodeOffline, name, howto.None,
 				"the node is not an active member, so the cluster can tolerate fewer failures during this operation")
 		case !n.IsRead():
 			*ps = append(*ps, view.NodeProblem(name, n.Err))
 		default:
-			ps.AddWith(problem.CodeInactive, name, howToStartOrSkip(name), "corosync is not running")
+			ps.Add(problem.CodeInactive, name, howToStartOrSkip(name), "corosync is not running")
 		}
 	}
 	status := howto.Tool("status")
 	switch {
 	case !v.IsQuorate():
-		ps.AddWith(problem.CodeNotQuorate, "", howto.Step("Check the cluster status for details", status), "%s", v.DescribeLackOfQuorum())
+		ps.Add(problem.CodeNotQuorate, "", howto.Step("Check the cluster status for details", status), "%s", v.DescribeLackOfQuorum())
 	case len(members) == 1:
-		ps.Add(problem.CodeQuorum, members[0].Name, "Update or reboot the node manually.",
+		ps.Add(problem.CodeQuorum, members[0].Name, howto.Step("Update or reboot the node manually"),
 			"this node is the only member, so the cluster would stop without it")
 	}
 	connected := v.ConnectedLinks(members)
 	for _, link := range view.MonitoredLinks(v.EffectiveConfig()) {
 		if !slices.Contains(connected, link) {
-			ps.AddWith(problem.CodeLinkDown, "", howto.Step("Find out where the link is down, and repair it first", status),
+			ps.Add(problem.CodeLinkDown, "", howto.Step("Find out where the link is down, and repair it first", status),
 				"link %d is down between some members", link)
 		}
 	}
 	if v.HasDevice() && !v.HasDeviceVotes() {
-		ps.AddWith(problem.CodeDeviceSilent, "", howto.Step("Check the quorum device", howto.Tool("qdevice", "status")),
+		ps.Add(problem.CodeDeviceSilent, "", howto.Step("Check the quorum device", howto.Tool("qdevice", "status")),
 			"the quorum device is not voting on some members")
 	}
 }
@@ -67,7 +67,7 @@ func checkPacemakerRuns(ps *problem.Problems, v *view.View, chosen []*view.Node)
 		return
 	}
 	for _, name := range pacemaker.NodesToStart(v, view.NamesOf(chosen)) {
-		ps.AddWith(problem.CodeInactive, name, howToStartOrSkip(name),
+		ps.Add(problem.CodeInactive, name, howToStartOrSkip(name),
 			"Pacemaker is not running, so a package update could start a resource that is already running on another node")
 	}
 }
@@ -79,16 +79,16 @@ var vitalPackages = []string{"corosync", "corosync-qdevice", "pacemaker", "proxm
 func checkUpdates(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
 	switch {
 	case strings.Contains(n.Facts.OS, "Tumbleweed"):
-		ps.AddWith(problem.CodeNewRelease, n.Name,
+		ps.Add(problem.CodeNewRelease, n.Name,
 			howto.Step("Update the node manually, then reboot it", howto.Tool("reboot", n.Name)),
 			"openSUSE Tumbleweed requires zypper dist-upgrade, which clusterctl does not run")
 		return
 	case s.HasNoList:
-		ps.Add(problem.CodePackages, n.Name, "Check the node's package sources and network connection, then try again.", "%s",
+		ps.Add(problem.CodePackages, n.Name, howto.Step("Check the node's package sources and network connection, then try again"), "%s",
 			strings.TrimSuffix("cannot check for updates, because none of the package lists could be refreshed:\n"+s.RefreshFault, ":\n"))
 		return
 	case s.UpdatesErr != nil:
-		ps.Add(problem.CodePackages, n.Name, "Fix the package manager on the node first.", "%v", s.UpdatesErr)
+		ps.Add(problem.CodePackages, n.Name, howto.Step("Fix the package manager on the node first"), "%v", s.UpdatesErr)
 	}
 	if s.RefreshFault != "" {
 		ps.AddUndone(problem.CodePackages, n.Name, howto.Step("Check the node's package sources"),
@@ -99,7 +99,7 @@ func checkUpdates(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
 		name, _, _ := strings.Cut(p.Name, ":") // apt may add the architecture
 		switch {
 		case p.To == "" && slices.Contains(vitalPackages, name):
-			ps.Add(problem.CodePackages, n.Name, "Check the node's package sources.", "the upgrade would remove %s", name)
+			ps.Add(problem.CodePackages, n.Name, howto.Step("Check the node's package sources"), "the upgrade would remove %s", name)
 		case name == "corosync":
 			checkCorosync(ps, v, n, p.To)
 		}
@@ -112,11 +112,11 @@ func checkCorosync(ps *problem.Problems, v *view.View, n *view.Node, version str
 	refused, remedy := v.RefusedByNextCorosync(v.EffectiveConfig())
 	switch installed := n.Facts.Corosync; {
 	case major != installed.Major:
-		ps.AddWith(problem.CodeVersion, n.Name, howToChangeMajor(major),
+		ps.Add(problem.CodeVersion, n.Name, howToChangeMajor(major),
 			"the upgrade would change corosync from %s to %s, but nodes with different major versions cannot form a cluster",
 			installed, version)
 	case refused != "" && installed.Minor <= 1 && minor > 1:
-		ps.AddWith(problem.CodeVersion, n.Name, howto.Join(remedy, howto.Or("Alternatively, hold back the corosync package")),
+		ps.Add(problem.CodeVersion, n.Name, howto.Join(remedy, howto.Or("Alternatively, hold back the corosync package")),
 			"the upgrade would install corosync %s, which does not support %s, so the node could not rejoin the cluster",
 			version, refused)
 	}
@@ -137,7 +137,7 @@ func warnOfWithheld(ps *problem.Problems, name string, withheld []Withheld) {
 			}
 		}
 		if len(names) > 0 {
-			ps.Warn(problem.CodePackages, name, kind.remedy, "%s: %s", kind.message, strings.Join(names, ", "))
+			ps.Warn(problem.CodePackages, name, howto.Say(kind.remedy), "%s: %s", kind.message, strings.Join(names, ", "))
 		}
 	}
 }
@@ -207,7 +207,7 @@ func checkRelease(ps *problem.Problems, name string, p Package) {
 		return
 	}
 	steps := strings.NewReplacer("OLD", fmt.Sprint(oldMajor), "NEW", fmt.Sprint(newMajor)).Replace(of.steps)
-	ps.AddWith(problem.CodeNewRelease, name,
+	ps.Add(problem.CodeNewRelease, name,
 		howto.Join(howto.Step("Switch the package sources back to the installed release, or upgrade the node manually"), howto.Say(steps)),
 		"the package sources point to a new release of %s (%s %s is available, %s is installed)", of.name, p.Name, p.To, p.From)
 }

@@ -55,9 +55,9 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 	const remedy = "If the workloads need more time, increase or omit --within."
 	var ps problem.Problems
 	d := NewDeadline(start, within)
-	ps.Warn(problem.CodeTimeout, "", remedy, "anything that is still running after %s will be killed", d.Force.Sub(start))
+	ps.Warn(problem.CodeTimeout, "", howto.Say(remedy), "anything that is still running after %s will be killed", d.Force.Sub(start))
 	if time.Until(d.ShutDown) < minStopTime {
-		ps.Warn(problem.CodeTimeout, "", remedy, "there is not enough time left to stop the workloads cleanly")
+		ps.Warn(problem.CodeTimeout, "", howto.Say(remedy), "there is not enough time left to stop the workloads cleanly")
 	}
 	return ps
 }
@@ -133,11 +133,11 @@ func LastResort(v *view.View, chosen []*view.Node, order Order, refusal error) *
 func WhyNodesTakeOver(err error) problem.Problems {
 	var ps problem.Problems
 	for _, p := range problem.ProblemsOf(err) {
-		ps.Warn(p.Code, p.Node, "", "%s", p.Message)
+		ps.Warn(p.Code, p.Node, howto.None, "%s", p.Message)
 	}
 	remedy := howto.Join(howto.Step("After the nodes have booted, start the cluster", howto.Tool("start", "--all")),
 		howto.If("If that reports an unfinished operation, roll it back", howto.Tool("op", "undo")))
-	ps.WarnWith(problem.CodeLeftToDo, "", remedy,
+	ps.Warn(problem.CodeLeftToDo, "", remedy,
 		"a coordinated shutdown is not possible, so each node will stop its workloads and power off on its own")
 	return ps
 }

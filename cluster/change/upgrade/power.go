@@ -70,10 +70,10 @@ func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []strin
 		switch {
 		case !slices.ContainsFunc(r.Guests, func(g risk.Guest) bool { return g.From == name }):
 		case !slices.Contains(r.Nodes, name):
-			ps.WarnWith(problem.CodeGuests, name, howto.Step("Start the node first", howto.Tool("start", name)),
+			ps.Warn(problem.CodeGuests, name, howto.Step("Start the node first", howto.Tool("start", name)),
 				"corosync is not running, so the node's guests may be force-stopped, and clusterctl will not restart them")
 		case !v.IsQuorate():
-			ps.Warn(problem.CodeGuests, name, "Restore quorum first.",
+			ps.Warn(problem.CodeGuests, name, howto.Step("Restore quorum first"),
 				"the cluster has no quorum, so the node's guests may be force-stopped, and clusterctl will not restart them")
 		}
 	}
@@ -98,7 +98,7 @@ func (g *guestShutdown) forbidForce(timeout time.Duration) error {
 	var ps problem.Problems
 	for _, name := range g.nodes {
 		if running := g.surveys[name].Guests; len(running) > 0 && !hasQuorum(name) {
-			ps.AddWith(problem.CodeNotQuorate, name,
+			ps.Add(problem.CodeNotQuorate, name,
 				howto.Join(howto.Step("To find out how to restore quorum, run", howto.Tool("doctor")),
 					howto.OrIf("If the guests may be forced off, set a deadline", howto.Tool("stop", "--all", "--poweroff", "--within", "5m"))),
 				"cannot shut down %s cleanly, because the node has no quorum", text.ShortList(running))
@@ -139,7 +139,7 @@ func (g *guestShutdown) ofHA(ps *problem.Problems) []node.Step {
 		return nil
 	}
 	if ha.Disarm != "" {
-		ps.WarnWith(problem.CodeHADisarmed, "",
+		ps.Warn(problem.CodeHADisarmed, "",
 			howto.Step("On any node, re-arm HA once all nodes are back", howto.OnAny("ha-manager crm-command arm-ha")),
 			"HA is disarmed, so it will not start any guests after the nodes boot")
 	}

@@ -72,7 +72,7 @@ type Forecast struct {
 func Choose(s Spec, v *view.View, verb string) ([]*view.Node, error) {
 	var ps problem.Problems
 	if !slices.Contains([]string{"", auto, always, never}, s.Reboot) {
-		ps.Add(problem.CodeBadOption, "", "Use auto, always or never.", "invalid value %q for --reboot", s.Reboot)
+		ps.Add(problem.CodeBadOption, "", howto.Step("Use auto, always or never"), "invalid value %q for --reboot", s.Reboot)
 	}
 	chosen := planner.ChooseNodes(planner.ServiceSpec{Nodes: s.Nodes, All: s.All}, &ps, v, verb)
 	for _, n := range chosen {
@@ -100,7 +100,7 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 			if survey.NeedsReboot {
 				report := ps.AddUndone
 				if s.Reboot == never {
-					report = ps.WarnWith
+					report = ps.Warn
 				}
 				report(problem.CodeLeftToDo, n.Name, howto.Step("Reboot the node", howto.Tool("reboot", n.Name)),
 					"no updates are available, but a reboot is required")
@@ -170,7 +170,7 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		turns[i].request.ShiftsMajority = majority.Shifts
 		view.NoteLowest(plan, verdict.Add(&ps, v, plan, turns[i].request.Stop))
 		if v.Node(t.forecast.Node).Local && t.forecast.Reboot != never {
-			ps.WarnWith(problem.CodeLeftToDo, t.forecast.Node,
+			ps.Warn(problem.CodeLeftToDo, t.forecast.Node,
 				howto.Step("After the reboot, resume the operation", howto.Tool("op", "resume")),
 				"clusterctl is running on this node and will be interrupted by the reboot")
 		}

@@ -30,7 +30,7 @@ type Cause struct {
 }
 
 // ForOutput returns causes as they are printed, and as other programs get them. complete may be nil.
-func ForOutput(roots []RootCause, complete problem.CompleteCommand) []Cause {
+func ForOutput(roots []RootCause, complete howto.CompleteCommand) []Cause {
 	causes := make([]Cause, len(roots))
 	for i, c := range roots {
 		causes[i] = Cause{
@@ -44,7 +44,7 @@ func ForOutput(roots []RootCause, complete problem.CompleteCommand) []Cause {
 }
 
 // WithCommands returns the cause with all commands in it completed.
-func (c Cause) WithCommands(complete problem.CompleteCommand) Cause {
+func (c Cause) WithCommands(complete howto.CompleteCommand) Cause {
 	c.Steps = c.root.Steps().Completed(complete)
 	c.Remedy, c.Command = c.Steps.String(), c.root.command.Completed(complete).String()
 	return c

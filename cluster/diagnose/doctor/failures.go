@@ -33,7 +33,7 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 	var o Outlook
 	if slices.ContainsFunc(causes, RootCause.spoilsForecast) {
 		if v.IsQuorate() && pacemaker.Contact(v) != nil {
-			o.Uncertainties.Warn(problem.CodeNotKnown, "", "",
+			o.Uncertainties.Warn(problem.CodeNotKnown, "", howto.None,
 				"fence device logins and failover cannot be checked until the other problems are fixed")
 		}
 		return o
@@ -42,7 +42,7 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 	defer cancel()
 	var err error
 	if o.Outcomes, err = whatif.Ask(ctx, v, nodes, options); err != nil {
-		o.Uncertainties.WarnWith(problem.CodeNotKnown, "", howto.Step("Try the failure analysis again", howto.Tool("whatif")),
+		o.Uncertainties.Warn(problem.CodeNotKnown, "", howto.Step("Try the failure analysis again", howto.Tool("whatif")),
 			"cannot determine which failures the cluster can tolerate: %s", problem.ProblemsOf(err)[0].Message)
 	}
 	o.addWeaknesses(whatif.Weaknesses(o.Outcomes, options.Accepted), causes)
@@ -105,7 +105,7 @@ func faultOf(w whatif.Weakness) RootCause {
 }
 
 func noteOf(w whatif.Weakness, message string) problem.Problem {
-	return problem.NewWith(problem.Warning, cmp.Or(w.Code, problem.CodeNotSurvived), "", risk.OfferAccept(w.Remedy, w.Accept...),
+	return problem.New(problem.Warning, cmp.Or(w.Code, problem.CodeNotSurvived), "", risk.OfferAccept(w.Remedy, w.Accept...),
 		"%s", message)
 }
 

@@ -77,7 +77,7 @@ func (d *diagnosis) findHarmfulSettings() {
 			explaining(problem.CodeExpected, problem.CodeNotQuorate)
 		c.command = unsetCommand(d.v.Conf, f)
 		if missing := (problem.Problems{}); !d.v.CheckProvider(&missing) && f.Code == corosyncconf.CodeNoQuorum {
-			c.Remedy = missing[0].HowTo()
+			c.Remedy = missing[0].Remedy
 		}
 		c.leadToCommand(leadToUnset)
 		if len(d.parts) == 0 {
@@ -136,7 +136,7 @@ func (d *diagnosis) fixByLastGoodFile(c *RootCause) {
 	}
 	for _, p := range *d.mendable {
 		if p.Code == problem.CodeAhead {
-			c.Remedy = howto.Join(c.Remedy, howto.Step("The file cannot be restored with --fix yet, because "+p.Message), p.HowTo())
+			c.Remedy = howto.Join(c.Remedy, howto.Step("The file cannot be restored with --fix yet, because "+p.Message), p.Remedy)
 		}
 	}
 }
@@ -207,7 +207,7 @@ func (d *diagnosis) findOtherVersions() {
 				cause.Nodes = nil // corosync runs nowhere because it is undecided which file is right, so the cause is the cluster's
 				cause.explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeConfigDrift)
 			} else if !d.v.IsQuorate() && cause.Code != problem.CodeAhead && len(d.overwritten) == 0 {
-				cause.Remedy = files.Problem(n).HowTo()
+				cause.Remedy = files.Problem(n).Remedy
 			}
 		}
 		switch {
@@ -338,6 +338,6 @@ func (d *diagnosis) findCsync2Drift() {
 		return // findLoginFaults reports why files cannot be read
 	}
 	for _, p := range d.v.CompareCsync2() {
-		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
 	}
 }

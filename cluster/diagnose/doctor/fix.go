@@ -197,7 +197,7 @@ func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 func PlanMend(v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	if len(view.Partitions(v)) > 0 {
-		ps.AddWith(problem.CodeLiveMember, "",
+		ps.Add(problem.CodeLiveMember, "",
 			howto.Step("Copy the corosync.conf that is in use to the other nodes", howto.Tool("conf", "sync")),
 			"corosync is running on at least one node, so a working corosync.conf already exists")
 		return nil, ps
@@ -208,7 +208,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 			howto.Step("On one node, list the errors in the file and correct them manually",
 				howto.Tool("conf", "check", "--here")),
 			howToSpreadRepairedFile())
-		ps.AddWith(problem.CodeConfigInvalid, "", remedy, "no node has a valid earlier version of %s", node.ConfPath)
+		ps.Add(problem.CodeConfigInvalid, "", remedy, "no node has a valid earlier version of %s", node.ConfPath)
 		return nil, ps
 	}
 	p := v.NewPlan()
@@ -219,7 +219,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	for _, c := range good.Config().Nodes {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
-			ps.WarnWith(problem.CodeOwed, c.Label(),
+			ps.Warn(problem.CodeOwed, c.Label(),
 				howto.If("Once the node is reachable, update its file before you start corosync on it",
 					howto.Tool("conf", "sync")),
 				"the node is unreachable and will not receive the restored corosync.conf")
@@ -282,7 +282,7 @@ func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
 			howto.Step(fmt.Sprintf("Bring %s back online, or make sure that corosync is not running on any offline node", problem.OrList(away))),
 			howto.If("If that is impossible, correct corosync.conf manually on one node"),
 			howToSpreadRepairedFile())
-		ps.AddWith(problem.CodeAhead, "", remedy,
+		ps.Add(problem.CodeAhead, "", remedy,
 			"corosync may still be running on %s, where corosync.conf cannot be restored (only %d of %d votes are reachable)",
 			problem.AndList(away), have, all)
 	}

@@ -31,7 +31,7 @@ func (d *diagnosis) findMissingPlugins() {
 		d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 			if n.Facts.KnetPlugins.Lacks(plugin) {
 				p := machine.MissingPlugin(n, plugin)
-				d.add(rankFile, p.Code, n, p.HowTo(), "%s", p.Message).explaining(notThere...)
+				d.add(rankFile, p.Code, n, p.Remedy, "%s", p.Message).explaining(notThere...)
 			}
 		})
 	}

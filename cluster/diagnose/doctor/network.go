@@ -258,7 +258,7 @@ func howToOpenPorts(open node.Opening) howto.Remedy {
 	byHand := open
 	byHand.Commands = nil
 	switch {
-	case open.ByHand == "":
+	case open.ByHand == howto.None:
 		return howto.Step("Open corosync's ports in the firewall permanently")
 	case len(open.Commands) == 0:
 		return byHand.HowTo()
@@ -395,7 +395,7 @@ func (d *diagnosis) findSharedNICs() {
 		var found problem.Problems
 		machine.WarnOfSharedNICs(&found, *n.Conf, n.Facts)
 		for _, p := range found {
-			d.add(rankRisk, p.Code, n, p.HowTo(), "%s", p.Message).asWarning()
+			d.add(rankRisk, p.Code, n, p.Remedy, "%s", p.Message).asWarning()
 		}
 	})
 }

@@ -44,7 +44,7 @@ func (d *diagnosis) findOpenOperations() {
 		what := fmt.Sprintf("%s, started by %s@%s at %s", o.Command, user, host, started.UTC().Format(time.RFC3339))
 		switch o.State {
 		case operation.StateRunning:
-			d.add(rankRunning, problem.CodeRunning, nil, o.HowTo(), "operation %s is in progress", o.ID).addEvidence(what).asWarning().
+			d.add(rankRunning, problem.CodeRunning, nil, o.Remedy, "operation %s is in progress", o.ID).addEvidence(what).asWarning().
 				explaining(problem.CodeRunning, problem.CodeConfigDrift, problem.CodeConfigPending, problem.CodeVersionDrift, problem.CodeKeyDrift)
 		case operation.StateBegun:
 		default:
@@ -52,7 +52,7 @@ func (d *diagnosis) findOpenOperations() {
 			if o.State == operation.StateDone {
 				f.verb, verb = fixResume, "finish"
 			}
-			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.HowTo(), "operation %s is unfinished: it stopped at step %s", o.ID, o.Step)
+			c := d.add(rankOpen, problem.CodeUnfinished, nil, o.Remedy, "operation %s is unfinished: it stopped at step %s", o.ID, o.Step)
 			if o.State == operation.StateDone {
 				c.asWarning().Message = fmt.Sprintf("operation %s has completed, but some nodes have not recorded it as finished", o.ID)
 			}
@@ -352,7 +352,7 @@ func (d *diagnosis) runsClusterFile(n *view.Node) bool {
 
 // blamesStranger reports whether a problem is due to a machine that is connected to the arbiter, but is not in the nodelist.
 func (d *diagnosis) blamesStranger(p problem.Problem) bool {
-	hasSameRemedy := func(stranger problem.Problem) bool { return stranger.HowTo() == p.HowTo() }
+	hasSameRemedy := func(stranger problem.Problem) bool { return stranger.Remedy == p.Remedy }
 	return d.asked.arbiter != nil && slices.ContainsFunc(status.StrangersAt(d.v, d.asked.arbiter), hasSameRemedy)
 }
 
@@ -377,7 +377,7 @@ func (d *diagnosis) findDeviceFaults() {
 		}
 		if view.IsActive(n) && n.Facts.Runtime.Err == nil && symptoms.Device != nil && !node.HasDeviceVote(n.Facts.Runtime.Quorum) {
 			p := status.DeviceProblem(d.v, n, symptoms.Device, d.asked.arbiter, d.asked.arbiterErr)
-			c := d.add(rankHung, problem.CodeDevice, n, p.HowTo(), "%s", p.Message).explaining(problem.CodeDeviceSilent)
+			c := d.add(rankHung, problem.CodeDevice, n, p.Remedy, "%s", p.Message).explaining(problem.CodeDeviceSilent)
 			if p.Code == problem.CodeCertificate {
 				c.Code = p.Code
 			}
@@ -423,7 +423,7 @@ func (d *diagnosis) findClockFaults() {
 	var ps problem.Problems
 	machine.CheckClocks(&ps, d.v.ReachedFacts())
 	for _, p := range ps {
-		d.add(rankRisk, problem.CodeClock, d.v.Node(p.Node), p.HowTo(), "%s", p.Message).asWarning()
+		d.add(rankRisk, problem.CodeClock, d.v.Node(p.Node), p.Remedy, "%s", p.Message).asWarning()
 	}
 }
 

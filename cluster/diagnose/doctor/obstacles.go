@@ -34,11 +34,11 @@ func withObstacles(ctx context.Context, checker *advice.Checker, causes []RootCa
 				return o.Code == p.Code && (o.Node == p.Node || slices.Contains(o.Nodes, p.Node))
 			}
 			if !slices.ContainsFunc(all, isSame) && !slices.ContainsFunc(causes[i:], isSame) {
-				remedy := checker.Unblocked(ctx, p.HowTo())
-				if remedy == p.HowTo() {
+				remedy := checker.Unblocked(ctx, p.Remedy)
+				if remedy == p.Remedy {
 					remedy = checker.WithUsableAlternatives(ctx, remedy)
 				}
-				if remedy.FirstWay() == howto.None && p.HowTo() != howto.None {
+				if remedy.FirstWay() == howto.None && p.Remedy != howto.None {
 					remedy = howto.Join(fixOthersFirst(), checker.HowToReachMissing(p.Code), remedy)
 				}
 				all = append(all, causeOfObstacle(p, c.Severity, checker.WithBootLoopAdvice(p.Code, remedy)))

@@ -21,7 +21,7 @@ func (d *diagnosis) findLockedOutNodes() {
 		}
 		if p.Code == problem.CodeAuth && !slices.Contains(d.halfDone, p.Node) && d.isUnreadMember(p.Node) &&
 			slices.ContainsFunc(d.v.NodesIn(view.Member), missesIt) {
-			d.add(rankHung, problem.CodePmxcfs, d.v.Node(p.Node), p.HowTo(), "pmxcfs has left the cluster, and the node refuses the login").
+			d.add(rankHung, problem.CodePmxcfs, d.v.Node(p.Node), p.Remedy, "pmxcfs has left the cluster, and the node refuses the login").
 				explaining(problem.CodeAuth)
 		}
 	}

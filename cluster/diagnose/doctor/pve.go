@@ -113,7 +113,7 @@ func (d *diagnosis) fixByPublishing(c *RootCause) {
 // findHAPauses finds nodes in maintenance mode, and frozen guests.
 func (d *diagnosis) findHAPauses() {
 	for _, p := range pve.FindHAPauses(d.v) {
-		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.HowTo(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.Remedy, "%s", p.Message).asWarning()
 	}
 }
 
@@ -123,14 +123,14 @@ func (d *diagnosis) findFormerNames() {
 		return
 	}
 	for _, p := range pve.FindFormerNames(d.v) {
-		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
 	}
 }
 
 // findStrayGuests finds guests that are configured on a node which the cluster does not have.
 func (d *diagnosis) findStrayGuests() {
 	for _, p := range pve.FindStrayGuests(d.v) {
-		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
 	}
 }
 

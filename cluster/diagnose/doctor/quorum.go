@@ -167,7 +167,7 @@ func howToPlace(up []*view.Node) howto.Remedy {
 	steps = append(steps, howto.Step(fmt.Sprintf("Fix the problem on %s, which %s up and may be in another partition",
 		names, text.SingularOrPlural(len(up), "is", "are"))))
 	if !up[0].IsRead() {
-		steps = append(steps, view.NodeProblem(up[0].Name, up[0].Err).HowTo())
+		steps = append(steps, view.NodeProblem(up[0].Name, up[0].Err).Remedy)
 	}
 	return howto.Join(append(steps, howto.If("If that is impossible, power off "+names+" and run doctor again"))...)
 }
@@ -307,9 +307,9 @@ func (d *diagnosis) findVoteRisks() {
 	}
 	p := risk.Warning()
 	if survivor, missing := planner.LoneSurvivor(d.v, conf); survivor != nil && conf.Quorum.TwoNode {
-		p.SetHowTo(planner.WhileAlone(d.v, survivor, missing))
+		p.SetRemedy(planner.WhileAlone(d.v, survivor, missing))
 	}
-	c := d.add(rankRisk, problem.CodeTwoNode, nil, p.HowTo(), "%s", p.Message)
+	c := d.add(rankRisk, problem.CodeTwoNode, nil, p.Remedy, "%s", p.Message)
 	c.Severity = severity
 	if isIgnored {
 		c.addEvidence("auto_tie_breaker is set in corosync.conf, but corosync was started without it, and a reload does not enable it")

@@ -48,7 +48,7 @@ func (d *diagnosis) findWatchdogTimeouts() {
 	pacemaker.CheckSBDTimeouts(&found, d.v, d.v.Conf)
 	pve.DiagnoseToken(&found, d.v)
 	for _, p := range found {
-		d.add(rankRisk, p.Code, nil, p.HowTo(), "%s", p.Message).asWarning()
+		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
 	}
 }
 

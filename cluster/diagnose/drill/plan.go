@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -78,7 +79,7 @@ func (d *Drill) CheckAgain(ctx context.Context, v *view.View, nodes map[string]n
 	}
 	now, err := d.describeUntested(ctx, v, nodes)
 	if err == nil && now != d.untested {
-		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", "Run the command again.",
+		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", howto.Step("Run the command again"),
 			"the cluster has changed since the drill was planned; the new forecast is: %s", now)}
 	}
 	return err
@@ -96,7 +97,7 @@ func (d *Drill) PlanEnd(nodes map[string]node.Node) *node.Plan {
 
 func checkCluster(v *view.View) (ps problem.Problems) {
 	for _, p := range status.New(v).Problems {
-		ps.AddWith(p.Code, p.Node, p.HowTo(), "a drill requires a healthy cluster: %s", p.Message)
+		ps.Add(p.Code, p.Node, p.Remedy, "a drill requires a healthy cluster: %s", p.Message)
 	}
 	if len(ps) > 0 {
 		return ps
@@ -106,9 +107,9 @@ func checkCluster(v *view.View) (ps problem.Problems) {
 	}
 	switch {
 	case len(v.Names()) < 2:
-		ps.Add(problem.CodeNotSurvived, "", "", "a drill requires at least two nodes")
+		ps.Add(problem.CodeNotSurvived, "", howto.None, "a drill requires at least two nodes")
 	case v.EffectiveConfig().Totem.Transport == "udp":
-		ps.Add(problem.CodeBadOption, "", "",
+		ps.Add(problem.CodeBadOption, "", howto.None,
 			"drills are not supported with the udp transport, because its multicast traffic cannot be blocked")
 	}
 	return ps
@@ -120,18 +121,18 @@ func (d *Drill) checkForecast() (ps problem.Problems) {
 		if d.IsTooDangerous() {
 			row.Steps = d.Steps // without the offer of --accept
 		}
-		ps.AddWith(problem.CodeNotSurvived, "", row.Steps,
+		ps.Add(problem.CodeNotSurvived, "", row.Steps,
 			"the cluster may not survive this failure (%s): %s", d.Failure, strings.Join(row.Reasons, "; "))
 		return ps
 	}
 	// A node that returns while it is being fenced would prove nothing.
 	if least := (d.Takes * 3 / 2).Truncate(time.Second) + 3*time.Second; d.For < least {
-		ps.Add(problem.CodeBadOption, "", fmt.Sprintf("Use --for %.0fs or longer.", least.Seconds()),
+		ps.Add(problem.CodeBadOption, "", howto.Say(fmt.Sprintf("Use --for %.0fs or longer.", least.Seconds())),
 			"%s is too short: the cluster needs about %.0f s to recover from this failure", d.For, d.Takes.Seconds())
 	}
 	for _, name := range d.Fenced {
 		if d.before.Node(name).Local {
-			ps.Add(problem.CodeFence, name, "Run the drill from another machine.",
+			ps.Add(problem.CodeFence, name, howto.Step("Run the drill from another machine"),
 				"clusterctl is running on this node, which would be fenced")
 		}
 	}

@@ -131,7 +131,7 @@ func (d *Drill) Lacks(v *view.View) (ps problem.Problems, stopped []string) {
 			return ps, nil
 		case !view.IsActive(n) || pacemaker.Runs(was.Facts) && !pacemaker.Runs(n.Facts):
 			stopped = append(stopped, n.Name)
-			ps.AddWith(problem.CodeAbsent, n.Name, howto.Step("Start the cluster services", howto.Tool("start", n.Name)),
+			ps.Add(problem.CodeAbsent, n.Name, howto.Step("Start the cluster services", howto.Tool("start", n.Name)),
 				"some cluster services are not running")
 		}
 	}

@@ -217,7 +217,7 @@ func IsLastingFault(i Incident) bool {
 }
 
 // CompleteCommands writes out the commands in all remedies.
-func (h *History) CompleteCommands(complete problem.CompleteCommand) {
+func (h *History) CompleteCommands(complete howto.CompleteCommand) {
 	for i := range h.Incidents {
 		incident := &h.Incidents[i]
 		incident.Steps = incident.Steps.Completed(complete)

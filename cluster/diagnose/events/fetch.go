@@ -54,7 +54,7 @@ func (q query) fetch(ctx context.Context, n *view.Node, conn node.Node, skew tim
 	if f.err != nil {
 		p := view.NodeProblem(n.Name, f.err)
 		f.lines, f.gaps = nil, nil
-		f.addGap(q.End, "failed to read the log: "+p.Message, p.HowTo())
+		f.addGap(q.End, "failed to read the log: "+p.Message, p.Remedy)
 	}
 	return f.nodeLog
 }

@@ -4,13 +4,12 @@ import (
 	"regexp"
 	"strings"
 
-	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
 
 // PlainCommand completes a command for a report. It adds no options: those with which the author has logged in are of no
 // use to the reader.
-func PlainCommand(c problem.Command) problem.Command { return c }
+func PlainCommand(c howto.CommandLine) howto.CommandLine { return c }
 
 // shellWord matches a word that ssh.Quote has made.
 const shellWord = `(?:[\w@%+=:,./-]|'[^']*'|\\')+`
@@ -37,7 +36,7 @@ func remedyLines(remedy howto.Remedy) (lines markup) {
 		if i > 0 {
 			lines += "<br>"
 		}
-		lines += htmlf(`%s`, item.Text())
+		lines += htmlf(`%s`, item.Sentence)
 		for _, command := range item.Lines() {
 			lines += htmlf(`<br><kbd>%s</kbd>`, command)
 		}

@@ -308,7 +308,7 @@ func (p *page) addProblems() {
 	p.add(`<details><summary>Reported by the status command: %s</summary>`, problem.CountOf(len(p.Status.Problems), "problem"))
 	p.beginTable("Code", "Node", "Problem", "What to do")
 	for _, found := range p.Status.Problems {
-		p.row(unbroken(string(found.Code)), found.Node, withCommands(found.Message), remedyLines(found.HowTo()))
+		p.row(unbroken(string(found.Code)), found.Node, withCommands(found.Message), remedyLines(found.Remedy))
 	}
 	p.endTable()
 	p.add(`</details>`)

@@ -242,7 +242,7 @@ func allConfs(f Findings) []string {
 func asPrinted(ps problem.Problems) problem.Problems {
 	ps = slices.Clone(ps)
 	for i, p := range ps {
-		ps[i].SetHowTo(p.HowTo().AsPrinted())
+		ps[i].SetRemedy(p.Remedy.AsPrinted())
 	}
 	return ps
 }

@@ -311,8 +311,8 @@ func TestNoCommandWhereItIsNotKnownToBeSafe(t *testing.T) {
 		for _, release := range releases {
 			got := load(t, release, c.sample, c.edits...).HowTo(here, "do it", c.change).String()
 			if !strings.HasPrefix(got, "do it.\nNo command can be suggested because ") ||
-				!strings.Contains(got, c.want) || got != problem.PlainText(got) {
-				t.Errorf("%s on %s: want %q, got %s", name, release, c.want, problem.PlainText(got))
+				!strings.Contains(got, c.want) {
+				t.Errorf("%s on %s: want %q, got %s", name, release, c.want, got)
 			}
 		}
 	}

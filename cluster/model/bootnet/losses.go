@@ -77,7 +77,7 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 // Warn adds the Losses to ps as warnings.
 func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
-		ps.WarnWith(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+		ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 	}
 }
 
@@ -87,7 +87,7 @@ func (c Config) Refuse(ps *problem.Problems, n *view.Node, addresses ...netip.Ad
 		if l.IsCertain {
 			ps.AddHarm(problem.CodeAddressAtBoot, []string{n.Name}, n.Name, l.remedy(), "%s", l.Message)
 		} else {
-			ps.WarnWith(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+			ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 		}
 	}
 }

@@ -61,11 +61,11 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 		case l.Interface != "":
 			n.refuseInterface(ps, f, l)
 		case len(found) == 0:
-			ps.AddWith(problem.CodeAddress, n.Name,
+			ps.Add(problem.CodeAddress, n.Name,
 				howto.Join(n.addressRemedy("Correct the network, or specify the address", l.Number, true), howto.Say(listAddresses(f))),
 				"the node has no address in %s for link %d", l.Network, l.Number)
 		default:
-			ps.AddWith(problem.CodeAddress, n.Name, n.addressRemedy("Select one of the addresses", l.Number, true),
+			ps.Add(problem.CodeAddress, n.Name, n.addressRemedy("Select one of the addresses", l.Number, true),
 				"the node has multiple addresses in %s for link %d: %s", l.Network, l.Number, JoinAddrs(found))
 		}
 	}
@@ -75,10 +75,10 @@ func PickAddresses(n NodeSpec, ps *problem.Problems, networks []LinkSpec, f *nod
 			a = a.Unmap()
 			switch {
 			case a.IsLoopback():
-				ps.Add(problem.CodeLoopback, n.Name, "Use an address that the other nodes can reach.",
+				ps.Add(problem.CodeLoopback, n.Name, howto.Step("Use an address that the other nodes can reach"),
 					"link %d: %s is a loopback address", link, a)
 			case !node.HasAddress(f, a):
-				ps.AddWith(problem.CodeAddress, n.Name,
+				ps.Add(problem.CodeAddress, n.Name,
 					howto.Join(howto.Step("Use an address that is configured on the node"), howto.Say(listAddresses(f))),
 					"link %d: the node does not have the address %s%s", link, a, WhoHasAddress(a, f, all))
 			}
@@ -105,11 +105,11 @@ func (n NodeSpec) defaultAddress(ps *problem.Problems, f *node.Facts, all []*nod
 	remedy := howto.Join(n.addressRemedy("Specify the link address", 0, false), howto.Say(listAddresses(f)))
 	switch {
 	case a.IsLoopback():
-		ps.AddWith(problem.CodeLoopback, n.Name, remedy, "cannot use the loopback address %s for link 0", a)
+		ps.Add(problem.CodeLoopback, n.Name, remedy, "cannot use the loopback address %s for link 0", a)
 	case a.IsLinkLocalUnicast():
-		ps.AddWith(problem.CodeAddress, n.Name, remedy, "cannot use the link-local address %s for link 0", a)
+		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use the link-local address %s for link 0", a)
 	case !node.HasAddress(f, a):
-		ps.AddWith(problem.CodeAddress, n.Name, remedy, "cannot use %s for link 0: the address is not configured on the node", a)
+		ps.Add(problem.CodeAddress, n.Name, remedy, "cannot use %s for link 0: the address is not configured on the node", a)
 	default:
 		return a, true
 	}
@@ -143,14 +143,14 @@ func (n NodeSpec) resolveOwn(ps *problem.Problems, host string, link int, f *nod
 	case len(own) == 1:
 		return own[0], true
 	case len(own) > 1:
-		ps.AddWith(problem.CodeResolve, n.Name, n.addressRemedy("Select one of the addresses", link, false),
+		ps.Add(problem.CodeResolve, n.Name, n.addressRemedy("Select one of the addresses", link, false),
 			"%s resolves to more than one of the node's addresses: %s", host, JoinAddrs(own))
 	case len(foreign) > 0:
-		ps.AddWith(problem.CodeAddress, n.Name, remedy, "%s resolves to %s, which is not configured on the node", host, foreign[0])
+		ps.Add(problem.CodeAddress, n.Name, remedy, "%s resolves to %s, which is not configured on the node", host, foreign[0])
 	case loopback != "":
-		ps.AddWith(problem.CodeLoopback, n.Name, remedy, "%s only resolves to a loopback address (%s)", host, loopback)
+		ps.Add(problem.CodeLoopback, n.Name, remedy, "%s only resolves to a loopback address (%s)", host, loopback)
 	default:
-		ps.AddWith(problem.CodeResolve, n.Name, remedy, "could not resolve hostname %s", host)
+		ps.Add(problem.CodeResolve, n.Name, remedy, "could not resolve hostname %s", host)
 	}
 	return netip.Addr{}, false
 }
@@ -216,7 +216,7 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 			have[link] = append(have[link], n.Name)
 			user := fmt.Sprintf("link %d of %s", link, n.Label())
 			if other, dup := users[n.Addrs[link]]; dup {
-				ps.Add(problem.CodeAddress, n.Name, uniqueAddressRemedy,
+				ps.Add(problem.CodeAddress, n.Name, howto.Say(uniqueAddressRemedy),
 					"address %s would be used for both %s and %s", n.Addrs[link], other, user)
 			}
 			users[n.Addrs[link]] = user
@@ -231,7 +231,7 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 				}
 			}
 			if !ps.Mentions(without...) { // their addresses were refused, and that is reported already
-				ps.Add(problem.CodeUnevenLinks, "", "Specify an address on each link for every node.",
+				ps.Add(problem.CodeUnevenLinks, "", howto.Step("Specify an address on each link for every node"),
 					"link %d is specified for %s but not for %s", link, problem.AndList(with), problem.AndList(without))
 			}
 			continue
@@ -247,7 +247,7 @@ func CheckEvenLinks(ps *problem.Problems, nodes []corosyncconf.Node) {
 			}
 		}
 		if len(v4) > 0 && len(v6) > 0 {
-			ps.Add(problem.CodeMixedFamily, "", "Use the same address family for all nodes on a link.",
+			ps.Add(problem.CodeMixedFamily, "", howto.Step("Use the same address family for all nodes on a link"),
 				"link %d uses IPv4 on %s but IPv6 on %s", link, problem.AndList(v4), problem.AndList(v6))
 		}
 	}

@@ -20,7 +20,7 @@ const (
 
 // RefuseOtherName reports that the machine's own name is not that of the node.
 func RefuseOtherName(ps *problem.Problems, f *node.Facts, name string) {
-	ps.Add(problem.CodeHostname, name, fmt.Sprintf("Use the node name %s, or check that %s points to the right machine.", f.Hostname, name),
+	ps.Add(problem.CodeHostname, name, howto.Say(fmt.Sprintf("Use the node name %s, or check that %s points to the right machine.", f.Hostname, name)),
 		"the node name does not match the machine's host name %s", f.Hostname)
 }
 
@@ -41,7 +41,7 @@ func CheckMachine(ps *problem.Problems, f *node.Facts, name string) {
 func CheckLogin(ps *problem.Problems, f *node.Facts, name string) {
 	*ps = append(*ps, f.Unread(node.PartConf, node.PartKey, node.PartJournal)...)
 	if !f.Systemd {
-		ps.Add(problem.CodeNoSystemd, name, "Use a machine that was booted with systemd.", "the machine is not running systemd")
+		ps.Add(problem.CodeNoSystemd, name, howto.Step("Use a machine that was booted with systemd"), "the machine is not running systemd")
 	}
 }
 
@@ -49,7 +49,7 @@ func CheckLogin(ps *problem.Problems, f *node.Facts, name string) {
 func CheckRoom(ps *problem.Problems, f *node.Facts, name string, least int64) {
 	for _, path := range slices.Sorted(maps.Keys(f.FreeKB)) {
 		if free := f.FreeKB[path]; free < least {
-			ps.Add(problem.CodeDiskFull, name, fmt.Sprintf("Make at least %d MiB available in %s.", least/1024, path),
+			ps.Add(problem.CodeDiskFull, name, howto.Say(fmt.Sprintf("Make at least %d MiB available in %s.", least/1024, path)),
 				"not enough disk space in %s (%d KiB free)", path, free)
 		}
 	}
@@ -64,9 +64,9 @@ func CheckCorosync(ps *problem.Problems, f *node.Facts, name string) {
 	case v.Major == 0:
 		remedy := howto.Join(howto.Step("Install corosync on the node", howto.Shell(InstallHint(f.OS, "corosync"))),
 			howto.Or("Alternatively, use --prepare with create, add or join to install it automatically"))
-		ps.AddWith(problem.CodeNotInstalled, name, remedy, "corosync is not installed")
+		ps.Add(problem.CodeNotInstalled, name, remedy, "corosync is not installed")
 	case !v.IsSupported():
-		ps.Add(problem.CodeVersion, name, "Install corosync 3 or 2.4.", "corosync %s is not supported", v)
+		ps.Add(problem.CodeVersion, name, howto.Step("Install corosync 3 or 2.4"), "corosync %s is not supported", v)
 	}
 }
 
@@ -77,10 +77,10 @@ func CheckBuild(ps *problem.Problems, facts []*node.Facts, transport string, enc
 	for _, f := range facts {
 		switch {
 		case transport != "knet" && slices.Contains(f.Features, "without_udpu"):
-			ps.Add(problem.CodeVersion, f.Node, "Use the knet transport.",
+			ps.Add(problem.CodeVersion, f.Node, howto.Step("Use the knet transport"),
 				"corosync was built without support for the %s transport", transport)
 		case !encrypted && slices.Contains(f.Features, "enforce_encryption"):
-			ps.Add(problem.CodeVersion, f.Node, "Keep encryption enabled.", "this build of corosync requires encryption")
+			ps.Add(problem.CodeVersion, f.Node, howto.Step("Keep encryption enabled"), "this build of corosync requires encryption")
 		}
 	}
 }
@@ -107,7 +107,7 @@ func CheckSideBySide(ps *problem.Problems, facts []*node.Facts) {
 	var versions []node.Version
 	for i, f := range facts {
 		if j := slices.IndexFunc(facts[:i], func(other *node.Facts) bool { return view.IsSameMachine(f, other) }); j >= 0 {
-			ps.Add(problem.CodeSameMachine, f.Node, "Specify each machine only once, or check that "+f.Node+" points to the right machine.",
+			ps.Add(problem.CodeSameMachine, f.Node, howto.Say("Specify each machine only once, or check that "+f.Node+" points to the right machine."),
 				"this is the same machine as %s", facts[j].Node)
 		}
 		if f.Corosync.Major > 0 && !slices.Contains(versions, f.Corosync) {
@@ -130,10 +130,10 @@ func CheckSideBySide(ps *problem.Problems, facts []*node.Facts) {
 			texts[i] = who(v)
 		}
 		if versions[0].Major != versions[n-1].Major {
-			ps.Add(problem.CodeVersionMix, "", "Install the same major version of corosync on all nodes.",
+			ps.Add(problem.CodeVersionMix, "", howto.Step("Install the same major version of corosync on all nodes"),
 				"incompatible corosync versions: %s", problem.AndList(texts))
 		} else {
-			ps.Warn(problem.CodeVersionMix, "", "Install the same version of corosync on all nodes.",
+			ps.Warn(problem.CodeVersionMix, "", howto.Step("Install the same version of corosync on all nodes"),
 				"corosync versions differ: %s", problem.AndList(texts))
 		}
 	}
@@ -156,7 +156,7 @@ func CheckClocks(ps *problem.Problems, facts []*node.Facts) {
 		}
 	}
 	if d := last.Skew - first.Skew; d > maxSkew+last.SkewErr+first.SkewErr {
-		ps.AddWith(problem.CodeClock, last.Node,
+		ps.Add(problem.CodeClock, last.Node,
 			howto.Step("Enable NTP on both nodes", howto.OnEach([]string{first.Node, last.Node}, "timedatectl set-ntp true")...),
 			"the system clock is %s ahead of the clock on %s", d.Round(time.Second), first.Node)
 	}

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // checkCsync2 refuses a joining machine whose csync2 would pass the key to a host that the members' csync2 does not list.
@@ -33,7 +34,7 @@ func checkCsync2(p *node.Plan, v *view.View, joining []view.Node) problem.Proble
 		isInGroup := slices.ContainsFunc(hosts, func(h csync2.Host) bool { return view.IsCsync2Host(h, n) })
 		for _, h := range hosts {
 			if isInGroup && !view.IsCsync2Host(h, trusted...) {
-				ps.Add(problem.CodeCsync2, n.Name, fmt.Sprintf("Remove %q from %s on %s.", h.Name, h.Path, n.Name),
+				ps.Add(problem.CodeCsync2, n.Name, howto.Say(fmt.Sprintf("Remove %q from %s on %s.", h.Name, h.Path, n.Name)),
 					"csync2 would share the cluster's files with %q, which is not a cluster node", h.Name)
 			}
 		}

@@ -20,7 +20,7 @@ func FindUndelivered(v *view.View) problem.Problems {
 	added, source := v.HalfAdded()
 	for _, n := range added {
 		if view.IsActive(n) && view.HasLoadedNode(source, n.Conf.ID) {
-			ps.AddWith(problem.CodeUndelivered, n.Name, remedy, "messages are not delivered, because only some members accept this node")
+			ps.Add(problem.CodeUndelivered, n.Name, remedy, "messages are not delivered, because only some members accept this node")
 		}
 	}
 
@@ -42,7 +42,7 @@ func FindUndelivered(v *view.View) problem.Problems {
 			}
 		}
 		if len(blocks) > 0 && len(blocks) == len(conf.Links()) {
-			ps.AddWith(problem.CodeUndelivered, n.Name, remedy, "the node is a member, but messages are not delivered: %s", blocks[0])
+			ps.Add(problem.CodeUndelivered, n.Name, remedy, "the node is a member, but messages are not delivered: %s", blocks[0])
 		}
 	}
 	return ps

@@ -63,7 +63,7 @@ func CheckPlugins(p *node.Plan, v *view.View, newcomers []*node.Facts) problem.P
 			}
 		}
 		if len(unknown) > 0 && plugin != knet.DefaultCrypto {
-			p.Notes.Warn(problem.CodeKnetPlugin, "", "Make sure that the plugin is installed on every node.",
+			p.Notes.Warn(problem.CodeKnetPlugin, "", howto.Step("Make sure that the plugin is installed on every node"),
 				"could not check for the knet plugin %s on %s", plugin, problem.AndList(unknown))
 		}
 	}
@@ -94,5 +94,5 @@ func MissingPlugin(n *view.Node, plugin knet.Plugin) problem.Problem {
 	if plugin.Compresses() {
 		message = "the knet plugin %s is not installed, so the node cannot receive compressed packets"
 	}
-	return problem.NewWith(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
+	return problem.New(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
 }

@@ -183,10 +183,10 @@ func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map
 			addrs[link] = found[0].String()
 			own = addressesThat(own, func(a netip.Addr) bool { return a != found[0] })
 		case 0:
-			ps.AddWith(problem.CodeAddress, n.Name, remedy("Configure an address in that network, or specify another address"),
+			ps.Add(problem.CodeAddress, n.Name, remedy("Configure an address in that network, or specify another address"),
 				"the node has no address in the cluster network for link %d (%s)", link, w.describe())
 		default:
-			ps.AddWith(problem.CodeAddress, n.Name, remedy("Select one of the addresses"),
+			ps.Add(problem.CodeAddress, n.Name, remedy("Select one of the addresses"),
 				"the node has multiple addresses in the cluster network for link %d: %s", link, JoinAddrs(found))
 		}
 	}
@@ -229,7 +229,7 @@ func CheckMTUs(ps *problem.Problems, nodes, listed []corosyncconf.Node, facts []
 			if mtu := mtuOf(n); mtu > 0 && usual > 0 && mtu != usual {
 				remedy := howto.Join(howto.Step("Set the same MTU on all interfaces and switches that the link uses"),
 					howto.Step("To measure the path MTU, run", howto.Tool("check")))
-				ps.WarnWith(problem.CodeMTU, n.Label(), remedy,
+				ps.Warn(problem.CodeMTU, n.Label(), remedy,
 					"link %d: MTU mismatch (%d on this node, %d on %s); large packets may be dropped",
 					link, mtu, usual, problem.NamesOrCount(names[usual]))
 			}
@@ -249,7 +249,7 @@ func OnLink(f *node.Facts, l LinkSpec) []netip.Addr {
 func (n NodeSpec) refuseInterface(ps *problem.Problems, f *node.Facts, l LinkSpec) {
 	remedy := n.addressRemedy("Specify a network instead of an interface, or set the address", l.Number, true)
 	if found := f.Devices[l.Interface]; len(found) > 1 {
-		ps.AddWith(problem.CodeAddress, n.Name, remedy,
+		ps.Add(problem.CodeAddress, n.Name, remedy,
 			"link %d is ambiguous: interface %s has multiple addresses: %s", l.Number, l.Interface, JoinAddrs(found))
 		return
 	}
@@ -261,7 +261,7 @@ func (n NodeSpec) refuseInterface(ps *problem.Problems, f *node.Facts, l LinkSpe
 	if len(usable) > 0 {
 		remedy = howto.Join(howto.Step("Choose an available interface: "+problem.OrList(usable)), remedy)
 	}
-	ps.AddWith(problem.CodeAddress, n.Name, remedy,
+	ps.Add(problem.CodeAddress, n.Name, remedy,
 		"link %d: interface %s is missing, down or has no usable address", l.Number, l.Interface)
 }
 
@@ -284,7 +284,7 @@ func CompareLinkNICs(ps *problem.Problems, name string, byLink map[int][]string)
 	for i, first := range links {
 		for _, second := range links[i+1:] {
 			if shared := nic.Common(byLink[first], byLink[second]); len(shared) > 0 {
-				ps.Warn(problem.CodeShared, name, "Move one of the links to a different interface.",
+				ps.Warn(problem.CodeShared, name, howto.Step("Move one of the links to a different interface"),
 					"links %d and %d share %s, so a single NIC failure can take down both", first, second, problem.AndList(shared))
 			}
 		}

@@ -44,9 +44,9 @@ func OwnNames(specs []NodeSpec, facts []*node.Facts, nodes map[string]node.Node,
 		if other, twice := owners[strings.ToLower(name)]; twice {
 			areBothNamed := specs[i].Address == "" && specs[other].Address == ""
 			if areBothNamed || view.IsSameMachine(f, facts[other]) {
-				ps.Add(problem.CodeDuplicate, from, "Specify each node only once.", "this is the same node as %s", typed[other])
+				ps.Add(problem.CodeDuplicate, from, howto.Step("Specify each node only once"), "this is the same node as %s", typed[other])
 			} else {
-				ps.AddWith(problem.CodeExists, from, HowToSetHostname(f), "host name %s is also used by %s", name, typed[other])
+				ps.Add(problem.CodeExists, from, HowToSetHostname(f), "host name %s is also used by %s", name, typed[other])
 			}
 			continue
 		}
@@ -89,12 +89,12 @@ func HowToSetHostname(f *node.Facts) howto.Remedy {
 // checkMachineAtAddress reports whether a machine may become a node under its host name, which the admin has not confirmed.
 func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) bool {
 	if !IsNodeName(f.Hostname) || node.SameLabel(f.Hostname, "localhost") {
-		ps.AddWith(problem.CodeHostname, n.Name, HowToSetHostname(f), "host name %q cannot be used as a node name", f.Hostname)
+		ps.Add(problem.CodeHostname, n.Name, HowToSetHostname(f), "host name %q cannot be used as a node name", f.Hostname)
 		return false
 	}
 
 	if a, isIP := TypedIP(n); isIP && n.SSH != n.Address && !node.HasAddress(f, a) {
-		ps.AddWith(problem.CodeAddress, n.Name,
+		ps.Add(problem.CodeAddress, n.Name,
 			howto.Join(howto.Step("Check the address and the ssh= option"), howto.Say(listAddresses(f))),
 			"connected to %s, but that machine does not have this address", f.Hostname)
 		return false
@@ -110,7 +110,7 @@ func checkMachineAtAddress(ps *problem.Problems, n NodeSpec, f *node.Facts, v *v
 			arg += ",ssh=" + n.SSH
 		}
 		replace := howto.If("If this machine is meant to replace "+listed.Label()+", add it by name", howto.Tool("add", arg))
-		ps.AddWith(problem.CodeExists, n.Name, howto.Join(HowToSetHostname(f), replace),
+		ps.Add(problem.CodeExists, n.Name, howto.Join(HowToSetHostname(f), replace),
 			"the machine has the same host name as node %s, but different link addresses", listed.Label())
 		return false
 	}
@@ -162,12 +162,12 @@ func checkOtherName(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.Vie
 	case n.Address == "" && !isOwnName(f, n.Name):
 		RefuseOtherName(ps, f, n.Name)
 	case f.PVE != nil:
-		ps.Add(problem.CodeBadNodeSpec, n.Name, "Omit name=, or change the host name and /etc/hosts first.",
+		ps.Add(problem.CodeBadNodeSpec, n.Name, howto.Step("Omit name=, or change the host name and /etc/hosts first"),
 			"Proxmox VE requires the node name to match the host name")
 	case entry != nil && entry.Name != n.NodeName:
-		ps.Add(problem.CodeDifferent, n.Name, "Omit name=.", "the machine is already in the nodelist as %s", entry.Label())
+		ps.Add(problem.CodeDifferent, n.Name, howto.Step("Omit name="), "the machine is already in the nodelist as %s", entry.Label())
 	case entry == nil && v != nil && (v.FindNode(n.NodeName) >= 0 || v.FindParked(n.NodeName) != nil):
-		ps.Add(problem.CodeExists, n.Name, "Choose a different name.", "another node is already called %s", n.NodeName)
+		ps.Add(problem.CodeExists, n.Name, howto.Step("Choose a different name"), "another node is already called %s", n.NodeName)
 	default:
 		return true
 	}
@@ -189,7 +189,7 @@ func CheckName(ps *problem.Problems, n NodeSpec, f *node.Facts, v *view.View) {
 		RefuseOtherName(ps, f, n.Name)
 	case entry.Name == "" && view.IsIP(n.Name): // Pacemaker goes by the host name
 		if known := v.PacemakerName(entry.ID); known != "" && known != f.Hostname {
-			ps.AddWith(problem.CodeHostname, n.Name,
+			ps.Add(problem.CodeHostname, n.Name,
 				howto.If("If this is the reinstalled node, correct its /etc/hosts and set its host name",
 					howto.Shell(ssh.Quote("hostnamectl", "set-hostname", known))),
 				"the machine's host name is %s, but Pacemaker knows this node as %s", f.Hostname, known)

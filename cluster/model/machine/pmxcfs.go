@@ -50,9 +50,9 @@ func checkPmxcfsRestart(ctx context.Context, p *node.Plan, n node.Node, f *node.
 		keyword, message, _ := strings.Cut(strings.TrimSpace(line), " ")
 		switch obstacle := pmxcfsObstacle(keyword); {
 		case obstacle == unreadDatabase:
-			ps.AddWith(problem.CodePmxcfs, f.Node, obstacle.remedy(f), "failed to check whether pmxcfs can start: %s", message)
+			ps.Add(problem.CodePmxcfs, f.Node, obstacle.remedy(f), "failed to check whether pmxcfs can start: %s", message)
 		case !obstacle.endsWith(stops[0], f):
-			ps.AddWith(problem.CodePmxcfs, f.Node, obstacle.remedy(f), "pmxcfs would be stopped and could not start again: %s", message)
+			ps.Add(problem.CodePmxcfs, f.Node, obstacle.remedy(f), "pmxcfs would be stopped and could not start again: %s", message)
 		}
 	}
 	return ps

@@ -21,11 +21,11 @@ func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*nod
 	var wg sync.WaitGroup
 	for i, n := range machines {
 		onNode := func(script string) howto.Command { return view.CommandOnNode(&n, script) }
-		found[i] = p.CheckWritableWith(n.Facts, onNode)
+		found[i] = p.CheckWritable(n.Facts, onNode)
 		wg.Go(func() {
 			found[i] = append(found[i], checkPmxcfsRestart(ctx, p, nodes[n.Name], n.Facts)...)
 			if i >= len(newcomers) { // a machine that joins is no member yet, so a stop of its corosync costs nothing
-				found[i] = append(found[i], p.CheckRestartWith(ctx, nodes[n.Name], n.Facts, onNode)...)
+				found[i] = append(found[i], p.CheckRestart(ctx, nodes[n.Name], n.Facts, onNode)...)
 			}
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // NodeSpec is a node as an admin names it for create and add:
@@ -65,21 +66,23 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 	if IsAddress(n.Name) {
 		n.Address = n.Name
 	} else if !IsNodeName(n.Name) {
-		ps.Add(problem.CodeBadName, "", "Use the machine's host name, as shown by `uname -n`.", "invalid node name %q", n.Name)
+		ps.Add(problem.CodeBadName, "", howto.Step("Use the machine's host name, as shown by `uname -n`"), "invalid node name %q", n.Name)
 	}
 	for _, part := range parts[1:] {
 		key, value, ok := strings.Cut(part, "=")
 		if !ok || value == "" {
-			ps.Add(problem.CodeBadNodeSpec, n.Name, "Use the form key=value, for example link0=10.0.0.1.", "invalid node option %q", part)
+			ps.Add(problem.CodeBadNodeSpec, n.Name, howto.Step("Use the form key=value, for example link0=10.0.0.1"),
+				"invalid node option %q", part)
 			continue
 		}
 		switch m := linkKey.FindStringSubmatch(key); {
 		case m != nil:
 			num, _ := strconv.Atoi(m[1] + m[2])
 			if err := CheckLinkNumber(num); err != nil {
-				ps.Add(problem.CodeBadLink, n.Name, "Use link0 to link7.", "%s", err)
+				ps.Add(problem.CodeBadLink, n.Name, howto.Step("Use link0 to link7"), "%s", err)
 			} else if _, dup := n.Links[num]; dup {
-				ps.Add(problem.CodeDuplicate, n.Name, "Specify only one address per link.", "link %d is specified more than once", num)
+				ps.Add(problem.CodeDuplicate, n.Name, howto.Step("Specify only one address per link"),
+					"link %d is specified more than once", num)
 			} else {
 				n.Links[num] = withoutBrackets(value)
 			}
@@ -87,24 +90,27 @@ func ParseNode(arg string) (NodeSpec, problem.Problems) {
 			n.SSH = value
 		case key == "name":
 			if !IsNodeName(value) || IsAddress(value) {
-				ps.Add(problem.CodeBadName, n.Name, "Use letters, digits, hyphens and dots, as in a host name.", "invalid node name %q", value)
+				ps.Add(problem.CodeBadName, n.Name, howto.Step("Use letters, digits, hyphens and dots, as in a host name"),
+					"invalid node name %q", value)
 			}
 			n.NodeName = value
 		case key == "id":
 			id, err := ParseID(value)
 			if err != nil {
-				ps.Add(problem.CodeBadID, n.Name, "Specify a valid id, or omit it to have one assigned automatically.", "%s", err)
+				ps.Add(problem.CodeBadID, n.Name, howto.Step("Specify a valid id, or omit it to have one assigned automatically"),
+					"%s", err)
 			}
 			n.ID = id
 		case key == "votes":
 			v, err := ParseVotes(value)
 			if err != nil {
-				ps.Add(problem.CodeBadVotes, n.Name, "Specify a valid number of votes, or omit it to use the default of 1.", "%s", err)
+				ps.Add(problem.CodeBadVotes, n.Name, howto.Step("Specify a valid number of votes, or omit it to use the default of 1"),
+					"%s", err)
 				break
 			}
 			n.Votes = &v
 		default:
-			ps.Add(problem.CodeBadNodeSpec, n.Name, "Valid keys are ssh, name, id, votes, and link0 to link7 (or ring0_addr to ring7_addr).",
+			ps.Add(problem.CodeBadNodeSpec, n.Name, howto.Step("Valid keys are ssh, name, id, votes, and link0 to link7 (or ring0_addr to ring7_addr)"),
 				"unknown key %q", key)
 		}
 	}
@@ -124,19 +130,19 @@ func ParseNodes(args []string) ([]NodeSpec, problem.Problems) {
 		n, nps := ParseNode(arg)
 		ps = append(ps, nps...)
 		if names[strings.ToLower(n.Name)] {
-			ps.Add(problem.CodeDuplicate, n.Name, "Specify each node only once.", "the node is specified more than once")
+			ps.Add(problem.CodeDuplicate, n.Name, howto.Step("Specify each node only once"), "the node is specified more than once")
 			continue
 		}
 		names[strings.ToLower(n.Name)] = true
 		if other, dup := ids[n.ID]; dup && n.ID != 0 {
-			ps.Add(problem.CodeDuplicate, n.Name, "Use a unique id for each node, or omit the ids.",
+			ps.Add(problem.CodeDuplicate, n.Name, howto.Step("Use a unique id for each node, or omit the ids"),
 				"node id %d is already used by %s", n.ID, other)
 		}
 		ids[n.ID] = n.Name
 		for _, link := range slices.Sorted(maps.Keys(n.Links)) {
 			key := node.AddressKey(n.Links[link])
 			if other, dup := addrs[key]; dup {
-				ps.Add(problem.CodeDuplicate, n.Name, uniqueAddressRemedy,
+				ps.Add(problem.CodeDuplicate, n.Name, howto.Say(uniqueAddressRemedy),
 					"address %s on link %d is already used for %s", n.Links[link], link, other)
 			}
 			addrs[key] = fmt.Sprintf("link %d of %s", link, n.Name)
@@ -172,7 +178,8 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 			num, network = v, rest
 		}
 		if err := CheckLinkNumber(num); err != nil {
-			ps.Add(problem.CodeBadLink, "", "Use the form N=CIDR or N=INTERFACE, for example 1=10.0.1.0/24.", "--link %s: %s", arg, err)
+			ps.Add(problem.CodeBadLink, "", howto.Step("Use the form N=CIDR or N=INTERFACE, for example 1=10.0.1.0/24"),
+				"--link %s: %s", arg, err)
 			continue
 		}
 		link := LinkSpec{Number: num}
@@ -182,16 +189,16 @@ func ParseLinks(args []string) ([]LinkSpec, problem.Problems) {
 		case nic.IsName(network):
 			link.Interface = network
 		case strings.Contains(network, ","):
-			ps.Add(problem.CodeBadLink, "", "Use a separate --link option for each link.",
+			ps.Add(problem.CodeBadLink, "", howto.Step("Use a separate --link option for each link"),
 				"--link %s: expected a single network or interface", arg)
 			continue
 		default:
 			remedy := NetworkRemedy(network, "Specify a network (10.0.0.0/24 or 1=10.0.1.0/24) or an interface (eth1).")
-			ps.Add(problem.CodeBadLink, "", remedy, "--link %s: %q is not a valid network in CIDR notation", arg, network)
+			ps.Add(problem.CodeBadLink, "", howto.Say(remedy), "--link %s: %q is not a valid network in CIDR notation", arg, network)
 			continue
 		}
 		if seen[num] {
-			ps.Add(problem.CodeDuplicate, "", "Specify only one network per link.",
+			ps.Add(problem.CodeDuplicate, "", howto.Step("Specify only one network per link"),
 				"--link %s: link %d is specified more than once", arg, num)
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 var (
@@ -43,7 +44,7 @@ func TypedIP(n NodeSpec) (netip.Addr, bool) {
 // useAddress validates n.Address, and makes it the SSH destination unless ssh= names one.
 func (n *NodeSpec) useAddress(ps *problem.Problems) {
 	if err := checkDestination(n.Address); err != nil {
-		ps.Add(problem.CodeBadName, "", "Use a format such as 10.0.0.1, root@10.0.0.1:22 or root@[fd00::1]:22.",
+		ps.Add(problem.CodeBadName, "", howto.Step("Use a format such as 10.0.0.1, root@10.0.0.1:22 or root@[fd00::1]:22"),
 			"invalid address %q: %v", n.Address, err)
 		return
 	}
@@ -51,7 +52,7 @@ func (n *NodeSpec) useAddress(ps *problem.Problems) {
 	if n.SSH == "" {
 		n.SSH = n.Address
 	} else if _, err := netip.ParseAddr(n.Address); err != nil {
-		ps.Add(problem.CodeBadNodeSpec, n.Name, "Omit ssh=, or start the argument with the node name.",
+		ps.Add(problem.CodeBadNodeSpec, n.Name, howto.Step("Omit ssh=, or start the argument with the node name"),
 			"ssh=%s conflicts with the SSH destination that is already specified", n.SSH)
 	}
 }

@@ -100,7 +100,7 @@ func (r Result) Leftovers() problem.Problems {
 	const remedy, most = "Check whether this reference needs to be updated.", 20
 	var ps problem.Problems
 	for _, s := range r.Settings {
-		ps.Warn(problem.CodeLeftToDo, "", remedy, "%s still refers to %s", s, problem.AndList(s.Words()))
+		ps.Warn(problem.CodeLeftToDo, "", howto.Say(remedy), "%s still refers to %s", s, problem.AndList(s.Words()))
 	}
 	var others []string
 	for _, f := range ByFile(r.Lines) {
@@ -108,13 +108,13 @@ func (r Result) Leftovers() problem.Problems {
 			others = append(others, f[0].Path)
 			continue
 		}
-		ps.Warn(problem.CodeLeftToDo, "", remedy, "%s still refers to %s", f, problem.AndList(f.Words()))
+		ps.Warn(problem.CodeLeftToDo, "", howto.Say(remedy), "%s still refers to %s", f, problem.AndList(f.Words()))
 	}
 	if len(others) > 0 {
-		ps.Warn(problem.CodeLeftToDo, "", "", "more references were found in %s", problem.AndList(others))
+		ps.Warn(problem.CodeLeftToDo, "", howto.None, "more references were found in %s", problem.AndList(others))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Failures)) {
-		ps.Warn(problem.CodeSearchFailed, name, "Search the node's configuration manually.",
+		ps.Warn(problem.CodeSearchFailed, name, howto.Step("Search the node's configuration manually"),
 			"cannot search for remaining references: %v", r.Failures[name])
 	}
 	return ps

@@ -78,7 +78,7 @@ func (v *View) compareCsync2(nodes, gone []Node) problem.Problems {
 	var ps problem.Problems
 	foundOn := map[string][]string{} // by message
 	warn := func(on Node, remedy howto.Remedy, format string, args ...any) {
-		p := problem.NewWith(problem.Warning, problem.CodeCsync2, "", remedy, format, args...)
+		p := problem.New(problem.Warning, problem.CodeCsync2, "", remedy, format, args...)
 		if foundOn[p.Message] == nil {
 			ps = append(ps, p)
 		}

@@ -80,7 +80,7 @@ func (j FileJudge) Verdict(f *node.Facts) fileVerdict {
 // Problem returns what is wrong with the file of a node, or nil.
 func (j FileJudge) Problem(n *Node) *problem.Problem {
 	newFault := func(code problem.Code, remedy howto.Remedy, format string, args ...any) *problem.Problem {
-		p := problem.NewWith(problem.Error, code, n.Name, remedy, format, args...)
+		p := problem.New(problem.Error, code, n.Name, remedy, format, args...)
 		return &p
 	}
 	c := n.Facts.Conf

@@ -60,7 +60,7 @@ func (v *View) CheckSameKey(ps *problem.Problems, conf *corosyncconf.File) {
 		texts = append(texts, problem.AndList(names))
 	}
 	slices.Sort(texts)
-	ps.AddWith(problem.CodeKeyDrift, "", v.HowToSyncKey(), "the authkey differs between nodes: %s", strings.Join(texts, " | "))
+	ps.Add(problem.CodeKeyDrift, "", v.HowToSyncKey(), "the authkey differs between nodes: %s", strings.Join(texts, " | "))
 }
 
 // HowToSyncKey returns the remedy for keys that differ. Without --from, conf sync copies only a key that a quorate
@@ -179,7 +179,7 @@ func HowToReplaceKey(v *View) howto.Remedy {
 	}
 	var ps problem.Problems
 	if v.CheckRekeyable(&ps, nil); ps.HasCode(problem.CodeVersion, "") {
-		return ps[len(ps)-1].HowTo()
+		return ps[len(ps)-1].Remedy
 	}
 	if len(v.NodesIn(Unreachable, Unreadable)) == 0 { // doctor withholds such a step if it would be refused
 		return howto.Step("Rotate the key", howto.Tool("key", "rotate"))
@@ -194,15 +194,15 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 	conf := v.EffectiveConfig()
 	switch {
 	case !conf.Totem.Encrypted() || conf.Totem.Transport != "knet" && node.OldestRelease(v.ReachedFacts()) != corosyncconf.V24:
-		ps.Add(problem.CodeKeyUnused, "", "To enable encryption, use the knet transport and set totem.crypto_cipher and totem.crypto_hash.",
+		ps.Add(problem.CodeKeyUnused, "", howto.Step("To enable encryption, use the knet transport and set totem.crypto_cipher and totem.crypto_hash"),
 			"cluster traffic is not encrypted, so the authkey is not used")
 		return nil
 	case conf.Totem.KeyFile != node.KeyPath:
-		ps.Add(problem.CodeKeyElsewhere, "", "Replace the key manually on all nodes and reload corosync.",
+		ps.Add(problem.CodeKeyElsewhere, "", howto.Step("Replace the key manually on all nodes and reload corosync"),
 			"totem.keyfile is set to %s, but clusterctl can only rotate %s", conf.Totem.KeyFile, node.KeyPath)
 		return nil
 	case v.HasKeyInConf():
-		ps.AddWith(problem.CodeKeyElsewhere, "", HowToReplaceKey(v), "the key is stored inline in corosync.conf (totem.key)")
+		ps.Add(problem.CodeKeyElsewhere, "", HowToReplaceKey(v), "the key is stored inline in corosync.conf (totem.key)")
 		return nil
 	}
 	var old node.Version // the oldest version that cannot change its key while it runs
@@ -219,7 +219,7 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 				old = n.Facts.Corosync
 			}
 		case !n.Facts.Key.Exists:
-			ps.AddWith(problem.CodeKeyDrift, n.Name, v.HowToSyncKey(), "%s does not exist", node.KeyPath)
+			ps.Add(problem.CodeKeyDrift, n.Name, v.HowToSyncKey(), "%s does not exist", node.KeyPath)
 		}
 	}
 	if old.Major > 0 {
@@ -228,7 +228,7 @@ func (v *View) CheckRekeyable(ps *problem.Problems, leaving []*Node) (away []*No
 			howto.If("Generate a new key on "+first, howto.On(first, "corosync-keygen")),
 			howto.If("Then copy the key to all nodes and start the cluster",
 				howto.Tool("conf", "sync", "--from", first), howto.Tool("start", "--all")))
-		ps.AddWith(problem.CodeVersion, "", remedy, "corosync %s cannot load a new key without a restart", old)
+		ps.Add(problem.CodeVersion, "", remedy, "corosync %s cannot load a new key without a restart", old)
 	}
 	return away
 }

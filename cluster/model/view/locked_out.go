@@ -69,7 +69,7 @@ func (v *View) AsIfLetIn() *View {
 
 // LockedOutProblem describes a node of LockedOut.
 func (v *View) LockedOutProblem(n *Node) problem.Problem {
-	return problem.NewWith(problem.Error, problem.CodeBehind, n.Name, HowToLetIn(n.Name),
+	return problem.New(problem.Error, problem.CodeBehind, n.Name, HowToLetIn(n.Name),
 		"the node missed a configuration change and is locked out: it has the old authkey and corosync.conf version %d, "+
 			"but the cluster is at version %d", n.Facts.Conf.File.ConfigVersion(), v.Conf.ConfigVersion())
 }

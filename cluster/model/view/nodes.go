@@ -72,10 +72,11 @@ func (v *View) RefuseUnknownNode(ps *problem.Problems, name string) {
 		return
 	}
 	if len(v.nodesWithAddress(name)) > 1 {
-		ps.Add(problem.CodeNoSuchNode, name, "Specify the node by name or id.", "more than one node has this link address")
+		ps.Add(problem.CodeNoSuchNode, name, howto.Step("Specify the node by name or id"), "more than one node has this link address")
 		return
 	}
-	ps.Add(problem.CodeNoSuchNode, name, "Check the node name. The cluster consists of "+problem.AndList(v.Names())+".", "no such node")
+	ps.Add(problem.CodeNoSuchNode, name, howto.Say("Check the node name. The cluster consists of "+problem.AndList(v.Names())+"."),
+		"no such node")
 }
 
 // NamesOf returns the names of nodes.

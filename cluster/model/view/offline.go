@@ -27,7 +27,7 @@ func SyncFirst(node string) howto.Remedy {
 func (v *View) HowToReach(n *Node, ifOffline howto.Remedy) howto.Remedy {
 	switch v.StateOf(n) {
 	case Member, Apart, Unreadable:
-		return cmp.Or(NodeProblem(n.Name, n.Err).HowTo(), howto.Step("Restore SSH access to the node"))
+		return cmp.Or(NodeProblem(n.Name, n.Err).Remedy, howto.Step("Restore SSH access to the node"))
 	case Stopped, Unreachable:
 	}
 	return ifOffline
@@ -63,7 +63,7 @@ func (v *View) HowToBringBack(names ...string) howto.Remedy {
 			outside = append(outside, name)
 		case Stopped:
 			if v.IsNewMachine(n) {
-				steps = append(steps, v.NewMachine(n).HowTo())
+				steps = append(steps, v.NewMachine(n).Remedy)
 			} else {
 				stopped = append(stopped, name)
 			}

@@ -60,7 +60,7 @@ func TestANodeThatRunsApartWithAnOldFileIsToldHowToReturn(t *testing.T) {
 	const remedy = "Stop corosync on n3, update its configuration, and start it again:\n" +
 		"  clusterctl stop n3\n  clusterctl conf sync\n  clusterctl start n3\n" +
 		"If the cluster is still split, check the network between the partitions."
-	if ps := status.New(w.View(t)).Problems; len(ps) == 0 || !strings.HasSuffix(ps[0].Remedy, remedy) {
+	if ps := status.New(w.View(t)).Problems; len(ps) == 0 || !strings.HasSuffix(ps[0].Remedy.String(), remedy) {
 		t.Errorf("status: %v", ps)
 	}
 	if causes := clustertest.Diagnose(w.View(t)); len(causes) != 1 || !strings.HasSuffix(causes[0].Remedy, remedy) {

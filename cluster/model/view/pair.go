@@ -113,7 +113,7 @@ func (p Pair) FindSpareVotes(ps *problem.Problems, severity problem.Severity) {
 	for _, n := range p {
 		if votes, isKnown := runningVotes(n); isKnown && votes != n.Conf.Votes {
 			remedy := howto.Step("Reload corosync.conf to restore the configured votes", CommandOnNode(n, "corosync-cfgtool -R"))
-			*ps = append(*ps, problem.NewWith(severity, problem.CodeExpected, n.Name, remedy,
+			*ps = append(*ps, problem.New(severity, problem.CodeExpected, n.Name, remedy,
 				"the node currently has %s, but corosync.conf specifies %d", problem.CountOf(votes, "vote"), n.Conf.Votes))
 		}
 	}

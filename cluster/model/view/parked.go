@@ -194,5 +194,5 @@ func (v *View) ParkedNodes(names []string) []*Node {
 func RefuseParked(ps *problem.Problems, name string) {
 	remedy := howto.Join(howto.If("If the node is needed again, return it to service first", howto.Tool("start", name)),
 		howto.Or("Alternatively, remove it permanently", howto.Tool("delnode", name)))
-	ps.AddWith(problem.CodeParked, name, remedy, "the node is parked")
+	ps.Add(problem.CodeParked, name, remedy, "the node is parked")
 }

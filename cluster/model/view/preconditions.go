@@ -38,7 +38,7 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 	}
 	member := conf.Nodes[0].Label()
 	remedy := howto.Step("To manage the cluster, connect to one of its members, for example with -H " + member)
-	ps.AddWith(problem.CodeNoCluster, left.Name, remedy,
+	ps.Add(problem.CodeNoCluster, left.Name, remedy,
 		"no longer a cluster member: the node is missing from the nodelist on %s", problem.AndList(v.Names()))
 	return false
 }
@@ -67,7 +67,7 @@ func (v *View) WarnMixedVersions(p *node.Plan) {
 		texts = append(texts, fmt.Sprintf("%s on %s", version, problem.AndList(names)))
 	}
 	slices.Sort(texts)
-	p.Notes.Warn(problem.CodeVersionMix, "", "Update corosync on all nodes first, one at a time.",
+	p.Notes.Warn(problem.CodeVersionMix, "", howto.Step("Update corosync on all nodes first, one at a time"),
 		"corosync does not support reloading while the nodes run different versions (%s)", strings.Join(texts, ", "))
 }
 
@@ -79,7 +79,7 @@ func (v *View) CheckProvider(ps *problem.Problems) bool {
 		if IsActive(&n) && LacksProvider(&n) {
 			remedy := howto.Step("Enable votequorum (this restarts corosync on all nodes)",
 				howto.Tool("conf", "set", "quorum.provider", "corosync_votequorum", "--restart"))
-			ps.AddWith(problem.CodeConfErrors, n.Name, remedy, "corosync is running without a quorum provider, so votes are not counted")
+			ps.Add(problem.CodeConfErrors, n.Name, remedy, "corosync is running without a quorum provider, so votes are not counted")
 			return false
 		}
 	}
@@ -99,7 +99,7 @@ func (v *View) CheckNodelist(ps *problem.Problems) bool {
 	if len(v.Conf.Config().Nodes) > 0 {
 		return true
 	}
-	ps.Add(problem.CodeConfigInvalid, "", "Add a nodelist to corosync.conf on all nodes, with a nodeid and a ring0_addr for each node.",
+	ps.Add(problem.CodeConfigInvalid, "", howto.Step("Add a nodelist to corosync.conf on all nodes, with a nodeid and a ring0_addr for each node"),
 		"cannot determine the cluster's nodes: corosync.conf has no nodelist")
 	return false
 }
@@ -112,18 +112,18 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 		case n.ID != 0:
 		case v.wouldRename(listed[i]):
 			edit := fmt.Sprintf(`Set "nodeid: %d" and "name: %s" for it in corosync.conf on all nodes`, id, v.nameWithoutID(id))
-			ps.AddWith(problem.CodeConfigInvalid, n.Label(), howto.Step(edit),
+			ps.Add(problem.CodeConfigInvalid, n.Label(), howto.Step(edit),
 				"the node has no nodeid in corosync.conf, and adding one would change its name in Pacemaker from %s to %s",
 				v.nameWithoutID(id), nameInFile(n))
 		default:
-			ps.Add(problem.CodeConfigInvalid, n.Label(), "Start corosync on the node, or make its ring0_addr resolve to one IPv4 address.",
+			ps.Add(problem.CodeConfigInvalid, n.Label(), howto.Step("Start corosync on the node, or make its ring0_addr resolve to one IPv4 address"),
 				"the node has no nodeid in corosync.conf, and the id that corosync derives for it is unknown")
 		}
 	}
 	for _, p := range Partitions(v) {
 		for _, id := range p.IDs {
 			if !HasNodeID(listed, id) {
-				ps.Add(problem.CodeUnknownMember, "", "Stop corosync on that node first.",
+				ps.Add(problem.CodeUnknownMember, "", howto.Step("Stop corosync on that node first"),
 					"node id %d is a cluster member but is not listed in corosync.conf", id)
 			}
 		}
@@ -134,11 +134,11 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 func CheckOnePartition(v *View, ps *problem.Problems, parts []*Partition) bool {
 	switch len(parts) {
 	case 0:
-		ps.AddWith(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
+		ps.Add(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
 	case 1:
 		return true
 	default:
-		ps.AddWith(problem.CodePartition, "", v.HowToEndSplit(), "the cluster is split into %d partitions", len(parts))
+		ps.Add(problem.CodePartition, "", v.HowToEndSplit(), "the cluster is split into %d partitions", len(parts))
 	}
 	return false
 }
@@ -189,7 +189,7 @@ func CheckUsable(n *Node, ps *problem.Problems) bool {
 // was interrupted there.
 func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Holder != nil {
-		ps.Add(problem.CodeHeld, name, "Wait for the other operation to finish, then try again.", "locked by %s", f.Holder)
+		ps.Add(problem.CodeHeld, name, howto.Step("Wait for the other operation to finish, then try again"), "locked by %s", f.Holder)
 		return
 	}
 	for _, e := range f.Ops {
@@ -198,7 +198,7 @@ func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 			if e.Plan != nil {
 				command = e.Plan.Command
 			}
-			ps.AddWith(problem.CodeUnfinished, name, operation.RemedyToEnd(name, e.ID),
+			ps.Add(problem.CodeUnfinished, name, operation.RemedyToEnd(name, e.ID),
 				"operation %s %s and must be resumed or undone%s", e.ID, HowItStopped(e.Plan), text.OrNothing(": ", command))
 		}
 	}

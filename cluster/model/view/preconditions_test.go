@@ -53,7 +53,7 @@ func TestARemovedNodeChangesNothingInTheClusterThatItLeft(t *testing.T) {
 			if ps := problem.ProblemsOf(err); len(ps) != 1 {
 				t.Errorf("it says more than one thing: %v", err)
 			}
-			if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeNoCluster, "root@n4") || !strings.Contains(ps[0].Remedy, "-H n1") {
+			if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeNoCluster, "root@n4") || !strings.Contains(ps[0].Remedy.String(), "-H n1") {
 				t.Errorf("not refused: %v", err)
 			}
 			v.Nodes[0].Asked = true // as with -c, whose list may name the removed node still
@@ -106,7 +106,7 @@ func TestAClusterWithoutAQuorumProviderIsNotSaidToHang(t *testing.T) {
 	}
 	_, err := dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "4000"), v)
 	const remedy = "clusterctl conf set quorum.provider corosync_votequorum --restart"
-	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.Contains(err.Error(), "without a quorum provider") || !strings.HasSuffix(ps[0].Remedy, remedy) {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.Contains(err.Error(), "without a quorum provider") || !strings.HasSuffix(ps[0].Remedy.String(), remedy) {
 		t.Errorf("got %v", err)
 	}
 	provide := clustertest.SetPath(t, "quorum.provider", "corosync_votequorum")

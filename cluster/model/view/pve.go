@@ -28,7 +28,7 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 	const restart = "systemctl restart pve-cluster"
 	const otherKeys = "To allow logins without pmxcfs, add your key to /root/.ssh/authorized_keys2."
 	if p.Code == problem.CodeAuth && offline {
-		p.SetHowTo(howto.Join(howto.Say(cause),
+		p.SetRemedy(howto.Join(howto.Say(cause),
 			howto.If("Unless you were separating the node manually, restart pmxcfs from the node's console", howto.Shell(restart)),
 			howto.OrIf("If you were separating the node, stop HA on it and start pmxcfs in local mode instead",
 				howto.Shell("systemctl stop pve-ha-lrm pve-ha-crm"), howto.Shell("pmxcfs -l")),
@@ -36,7 +36,7 @@ func (v *View) HintAtPmxcfs(p *problem.Problem) {
 			howto.Say(otherKeys)))
 		return
 	}
-	p.SetHowTo(howto.Join(p.HowTo(), howto.Say(cause),
+	p.SetRemedy(howto.Join(p.Remedy, howto.Say(cause),
 		howto.If("If pmxcfs is not running, restart it from the node's console", howto.Shell(restart)), howto.Say(otherKeys)))
 }
 

@@ -19,7 +19,7 @@ import (
 func remedyFor(ps problem.Problems, node string) string {
 	for _, p := range ps {
 		if p.Node == node {
-			return p.Remedy
+			return p.Remedy.String()
 		}
 	}
 	return ""
@@ -59,7 +59,7 @@ func TestALostKeyOfAClusterThatIsStoppedHasAWayOut(t *testing.T) {
 	w.Machine("n3").SetFile(node.KeyPath, "")
 	_, err := dryrun.Start(planner.ServiceSpec{All: true}, clustertest.ReadFrom(t, w.Admin.Connect))
 	want := []string{"clusterctl conf sync --from n1"}
-	if got := problem.ProblemsOf(err); len(got) != 1 || !slices.Equal(got[0].HowTo().Lines(), want) {
+	if got := problem.ProblemsOf(err); len(got) != 1 || !slices.Equal(got[0].Remedy.Lines(), want) {
 		t.Errorf("got %v", err)
 	}
 }

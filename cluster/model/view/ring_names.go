@@ -47,7 +47,7 @@ func (v *View) MovedNames() []MovedName {
 func (v *View) CheckRingNames(ps *problem.Problems) {
 	for _, m := range v.MovedNames() {
 		n := v.ByID(m.Node)
-		ps.AddWith(problem.CodeNames, n.Name,
+		ps.Add(problem.CodeNames, n.Name,
 			howto.Step("Replace the name in corosync.conf with the address in use",
 				howto.Tool("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())),
 			"link %d: %s no longer resolves to %s, the address that corosync is using", m.Link, m.Name, m.Used)

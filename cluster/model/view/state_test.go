@@ -32,7 +32,7 @@ type absence struct {
 const causeRemedy = "Repair the login."
 
 func failure(code problem.Code, err error) error {
-	return &problem.NodeError{Node: "n3", Code: code, Err: err, Remedy: causeRemedy}
+	return &problem.NodeError{Node: "n3", Code: code, Err: err, Remedy: howto.Say(causeRemedy)}
 }
 
 var absences = map[string]absence{
@@ -82,7 +82,7 @@ func said(p *node.Plan, err error) problem.Problems {
 
 // advises reports whether a remedy contains the words.
 func advises(ps problem.Problems, words string) bool {
-	return slices.ContainsFunc(ps, func(p problem.Problem) bool { return strings.Contains(p.Remedy, words) })
+	return slices.ContainsFunc(ps, func(p problem.Problem) bool { return strings.Contains(p.Remedy.String(), words) })
 }
 
 func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
@@ -165,7 +165,7 @@ func TestQuorumIsNotForcedBesideANodeThatIsUp(t *testing.T) {
 			v := a.viewOf(t, 6, "n4", "n5", "n6") // n3 could not have quorum by itself
 			var remedies problem.Problems
 			for _, c := range clustertest.Diagnose(v) {
-				remedies = append(remedies, problem.Problem{Remedy: c.Remedy})
+				remedies = append(remedies, problem.Problem{Remedy: howto.Say(c.Remedy)})
 			}
 			isUp := a.state == view.Apart || a.state == view.Unreadable
 			if advises(remedies, "-H n1 expected") == isUp {

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -39,7 +40,7 @@ func TestASlowNodeIsUnknownAndNotDead(t *testing.T) {
 			_, conf := dryrun.ChangeConf(planner.ConfSpec{Text: v.Conf.Bytes()}, v)
 			found := map[string]problem.Problems{"status": s.Problems, "conf set": problem.ProblemsOf(conf)}
 			for _, c := range clustertest.Diagnose(v) {
-				found["doctor"] = append(found["doctor"], problem.Problem{Code: c.Code, Node: c.Node, Message: c.Message, Remedy: c.Remedy})
+				found["doctor"] = append(found["doctor"], problem.Problem{Code: c.Code, Node: c.Node, Message: c.Message, Remedy: howto.Say(c.Remedy)})
 			}
 			if len(slow) == 3 {
 				_, restart := dryrun.Restart(planner.ServiceSpec{All: true}, v)

@@ -146,7 +146,7 @@ func (u Unloaded) howToActivate(v *View) howto.Remedy {
 
 // AsProblem says what the nodes do not run. more continues the message.
 func (u Unloaded) AsProblem(v *View, more string) problem.Problem {
-	return problem.NewWith(problem.Error, problem.CodeConfigPending, "", u.howToActivate(v),
+	return problem.New(problem.Error, problem.CodeConfigPending, "", u.howToActivate(v),
 		"corosync on %s has not loaded a configuration change (%s)%s", problem.NamesOrCount(u.Nodes), u.Describe(), more)
 }
 
@@ -182,7 +182,7 @@ func CheckStartBeside(ps *problem.Problems, v *View, starting []string) {
 			const danger = "a node started with this change may be cut off from the cluster"
 			*ps = append(*ps, u.AsProblem(v, "; "+danger))
 		} else {
-			ps.Warn(problem.CodeConfigPending, "", "", "this will also apply a pending configuration change on %s (%s)",
+			ps.Warn(problem.CodeConfigPending, "", howto.None, "this will also apply a pending configuration change on %s (%s)",
 				problem.NamesOrCount(starting), u.Describe())
 		}
 	}
@@ -206,7 +206,7 @@ func CheckNoMemberAhead(ps *problem.Problems, v *View, restarting []string) {
 			if !n.IsRead() {
 				remedy = v.HowToReach(n, howto.None)
 			}
-			ps.AddWith(problem.CodeAhead, n.Name, remedy,
+			ps.Add(problem.CodeAhead, n.Name, remedy,
 				"this member is running config_version %d, so corosync would exit on any node that joins with version %d", running, version)
 		}
 	}
@@ -219,7 +219,7 @@ func checkNoSilentNodeAhead(ps *problem.Problems, v *View) {
 	for _, n := range lists.Filter(v.NodesIn(Unreadable), (*Node).IsRead) {
 		silence, file := n.Facts.NoAnswer(), n.Facts.Conf.File
 		if silence != nil && file != nil && version > 0 && file.ConfigVersion() > version {
-			ps.AddWith(silence.Code, n.Name, silence.HowTo(),
+			ps.Add(silence.Code, n.Name, silence.Remedy,
 				"%s; it may be running config_version %d, so corosync could exit on any node that joins with version %d",
 				silence.Message, file.ConfigVersion(), version)
 		}
@@ -243,10 +243,10 @@ func checkNoLoneNodeBehind(ps *problem.Problems, v *View, starting []string) {
 		switch {
 		case running == 0 || running >= version:
 		case n.Facts.Runtime.Quorum.Nodes == 1 && !slices.ContainsFunc(v.Nodes, hasMet):
-			ps.AddWith(problem.CodeVersionDrift, n.Name, stop,
+			ps.Add(problem.CodeVersionDrift, n.Name, stop,
 				"corosync is running config_version %d, and would exit when a node joins with version %d", running, version)
 		case !v.IsQuorate() && len(v.NamesIn(own)) < len(own.IDs):
-			ps.AddWith(problem.CodeVersionDrift, n.Name, stop,
+			ps.Add(problem.CodeVersionDrift, n.Name, stop,
 				"corosync is running config_version %d beside a member that is not in the nodelist, so a node with version %d cannot join",
 				running, version)
 		}

@@ -101,7 +101,7 @@ func (l *Accepted) Unused() problem.Problems {
 	var ps problem.Problems
 	for _, word := range l.words {
 		if !l.used[word] {
-			ps.Warn(problem.CodeNotNeeded, "", "Check the spelling, or omit the option.",
+			ps.Warn(problem.CodeNotNeeded, "", howto.Step("Check the spelling, or omit the option"),
 				"--accept %s does not match any reported risk", ssh.Quote(word))
 		}
 	}

@@ -16,10 +16,10 @@ import (
 // to leave the operation half done.
 func (r Rest) Refusals(operation string, conflicts []Conflict, giveUp howto.Remedy) (ps problem.Problems) {
 	for _, c := range conflicts {
-		ps.AddWith(problem.CodeChanged, c.Node, r.howToResolve(operation, c),
+		ps.Add(problem.CodeChanged, c.Node, r.howToResolve(operation, c),
 			"%s was modified outside this operation, and the change cannot be merged: %s%s", c.Path, c.Reason, c.diff())
 	}
-	ps.WarnWith(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are and leave the operation incomplete")
+	ps.Warn(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are and leave the operation incomplete")
 	return ps
 }
 
@@ -107,7 +107,7 @@ func (r Result) Notes(operation string) (ps problem.Problems) {
 		}
 	}
 	for _, text := range texts {
-		ps.Warn(problem.CodeChanged, problem.NamesOrCount(nodes[text]), "", "%s", text)
+		ps.Warn(problem.CodeChanged, problem.NamesOrCount(nodes[text]), howto.None, "%s", text)
 	}
 	return ps
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -66,7 +67,7 @@ func (s *Session) LockNode(ctx context.Context, n node.Node) error {
 	err := n.Lock(ctx, node.Holder{Command: s.Entry.Plan.Command, User: s.options.User, Host: s.options.Host})
 	if held, ok := errors.AsType[*node.HeldError](err); ok {
 		return &problem.NodeError{Node: n.Name(), Code: problem.CodeHeld, Err: held,
-			Remedy: "Wait for the other command to finish, then try again."}
+			Remedy: howto.Step("Wait for the other command to finish, then try again")}
 	}
 	return node.WrapError(n.Name(), err)
 }

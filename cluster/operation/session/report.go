@@ -50,24 +50,8 @@ func (s *Session) ShowsLogs() bool {
 	return !canAsk || report.ShowsLogs()
 }
 
-// Warn reports a warning, and completes the commands in its text. complete may be nil.
-func Warn(report Reporter, complete problem.CompleteCommand, text string) {
-	if complete == nil {
-		report.Warn(problem.PlainText(text))
-	} else {
-		report.Warn(problem.CompleteCommands(text, complete))
-	}
-}
-
-// Warn reports a warning. The text may contain commands.
+// Warn reports a warning.
 func (s *Session) Warn(text string) {
-	if s.options.Report != nil {
-		Warn(s.options.Report, s.options.Complete, text)
-	}
-}
-
-// WarnVerbatim reports a warning whose text comes from a node.
-func (s *Session) WarnVerbatim(text string) {
 	if s.options.Report != nil {
 		s.options.Report.Warn(text)
 	}
@@ -83,7 +67,7 @@ func (s *Session) WarnWithRemedy(text string, remedy howto.Remedy) {
 // WarnOf reports each problem in err as a warning that begins with head.
 func (s *Session) WarnOf(head string, err error) {
 	for _, p := range problem.ProblemsOf(err) {
-		s.WarnWithRemedy(head+problem.Problem{Node: p.Node, Message: p.Message}.String(), p.HowTo())
+		s.WarnWithRemedy(head+problem.Problem{Node: p.Node, Message: p.Message}.String(), p.Remedy)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Options are the parts of an operation.Executor that a Session needs.
@@ -20,7 +20,7 @@ type Options struct {
 	Connect     func(ctx context.Context, n node.PlanNode) (node.Node, error)
 	IsMachineOf func(name string, f *node.Facts) bool // whether a machine is the node that the plan means by name
 	Report      Reporter
-	Complete    problem.CompleteCommand
+	Complete    howto.CompleteCommand
 	User, Host  string
 	Grace       time.Duration
 }

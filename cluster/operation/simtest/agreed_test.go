@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
+	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 )
 
@@ -74,7 +75,7 @@ func TestWhatIsDoneAgainIsWhatAllNodesSay(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("error %v, want one with %q", err, tt.want)
 			}
-			if o.State != operation.StateRefused || len(o.Plan().Steps) > 0 || o.Remedy == "" {
+			if o.State != operation.StateRefused || len(o.Plan().Steps) > 0 || o.Remedy == howto.None {
 				t.Errorf("it is %s, has %d steps and the remedy %q", o.State, len(o.Plan().Steps), o.Remedy)
 			}
 		})

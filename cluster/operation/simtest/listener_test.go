@@ -44,7 +44,7 @@ func (l *listener) listen(run func() error) error {
 	l.add("result", fmt.Sprintf("%T after %s", err, time.Since(began).Round(time.Second)))
 	for _, p := range problem.ProblemsOf(err) {
 		l.add(string(p.Code), p.Message)
-		l.add("remedy", p.Remedy)
+		l.add("remedy", p.Remedy.String())
 		l.add("about", p.Node)
 	}
 	return err

@@ -147,7 +147,7 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 	p.Pauses = true
 	whenN2Does(w, op.KindStartUnit, func() error { cutOff(w, "n2"); return nil })
 
-	if err := w.CarryOut(t, p); err == nil || !strings.Contains(problem.ProblemsOf(err)[0].Remedy, "clusterctl op resume") {
+	if err := w.CarryOut(t, p); err == nil || !strings.Contains(problem.ProblemsOf(err)[0].Remedy.String(), "clusterctl op resume") {
 		t.Fatalf("the run does not pause: %v", err)
 	}
 	nodes := w.Nodes()
@@ -160,8 +160,8 @@ func TestAReleasedRebootStartsNoPacemakerOnANodeThatIsCutOff(t *testing.T) {
 		t.Errorf("the rollback reports: %s", got)
 	}
 	for _, p := range problem.ProblemsOf(err) {
-		if strings.Contains(p.Remedy, "systemctl start") {
-			t.Errorf("the remedy starts pacemaker without a check: %s", p.Remedy)
+		if strings.Contains(p.Remedy.String(), "systemctl start") {
+			t.Errorf("the remedy starts pacemaker without a check: %s", p.Remedy.String())
 		}
 	}
 	if w.Machine("n2").Active("pacemaker") || len(w.Open()) > 0 {
@@ -180,8 +180,8 @@ func TestAPausedRunIsNotToBeResumedWithoutASilentMember(t *testing.T) {
 	if len(ps) == 0 {
 		t.Fatal("the run does not pause")
 	}
-	_, after, _ := strings.Cut(ps[0].Remedy, "power off n1")
+	_, after, _ := strings.Cut(ps[0].Remedy.String(), "power off n1")
 	if !strings.Contains(after, "op undo") || !strings.Contains(after, "start n2") {
-		t.Errorf("the remedy is: %s", ps[0].Remedy)
+		t.Errorf("the remedy is: %s", ps[0].Remedy.String())
 	}
 }

@@ -270,9 +270,9 @@ func (c *Comparison) Problems() problem.Problems {
 
 		d := group[0]
 		if len(names) == 1 {
-			ps.AddWith(problem.CodeNotRestored, names[0], d.remedy, "%s", d.what)
+			ps.Add(problem.CodeNotRestored, names[0], d.remedy, "%s", d.what)
 		} else {
-			ps.AddWith(problem.CodeNotRestored, "", d.remedy.ForEach(names), "%s: %s", problem.NamesOrCount(names), d.what)
+			ps.Add(problem.CodeNotRestored, "", d.remedy.ForEach(names), "%s: %s", problem.NamesOrCount(names), d.what)
 		}
 	}
 	return ps

@@ -77,7 +77,8 @@ func (w *Watch) WarnOfUnjoined(missing []string) {
 	}
 
 	var ps problem.Problems
-	ps.Warn(problem.CodeFence, "", "", "starting Pacemaker without %s; if fencing is enabled, it fences the nodes that have not joined",
+	ps.Warn(problem.CodeFence, "", howto.None,
+		"starting Pacemaker without %s; if fencing is enabled, it fences the nodes that have not joined",
 		problem.AndList(missing))
 	w.WarnOf("warning: ", ps)
 }

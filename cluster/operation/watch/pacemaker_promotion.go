@@ -93,7 +93,7 @@ func (p *pacemaker) awaitCurrentScores(ctx context.Context, name string, snap st
 }
 
 func staleCopyRefusal(name string, member crm.Node, stale []string) (ps problem.Problems) {
-	ps.AddWith(problem.CodeResource, name,
+	ps.Add(problem.CodeResource, name,
 		howto.Join(howto.Step("Repair the service on the other nodes"),
 			howto.Or("Alternatively, take this node out of standby, but only if you are certain that it has all the data"),
 			howto.Step("To do so, run this on any member",

@@ -57,7 +57,7 @@ func (p *pacemaker) awaitSuccessor(ctx context.Context, act node.Act) error {
 	stop.Purpose = risk.StayOff
 	ps := problem.ProblemsOf(p.recheck(ctx, node.Step{StopToRecheck: &stop}))
 	for i := range ps {
-		ps[i].SetHowTo(howto.Join(
+		ps[i].SetRemedy(howto.Join(
 			howto.Step("Repair the other instances of the resource"),
 			howto.OrIf("Alternatively, if you accept the loss, stop Pacemaker on "+problem.AndList(act.Nodes),
 				howto.OnEach(act.Nodes, "systemctl stop pacemaker")...),

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -149,13 +150,13 @@ func (v *pve) sendGuestsHome(ctx context.Context, drainID, home string, acts []n
 func (v *pve) noteGuestReturn(home string, areBack bool) {
 	switch {
 	case !areBack:
-		v.recovery.lost.Add(problem.CodeGuests, "", "Start the guest with qm start or pct start, or migrate it manually.",
+		v.recovery.lost.Add(problem.CodeGuests, "", howto.Step("Start the guest with qm start or pct start, or migrate it manually"),
 			"a guest from %s is down and could not be recovered", home)
 	case len(v.unreturnedGuests) > 0:
-		v.recovery.findings.Warn(problem.CodeGuests, "", "", "the guests are running on %s again, except for %s",
+		v.recovery.findings.Warn(problem.CodeGuests, "", howto.None, "the guests are running on %s again, except for %s",
 			home, problem.AndList(v.unreturnedGuests))
 	default:
-		v.recovery.findings.Warn(problem.CodeGuests, "", "", "the guests are running on %s again, %s after the migration started",
+		v.recovery.findings.Warn(problem.CodeGuests, "", howto.None, "the guests are running on %s again, %s after the migration started",
 			home, time.Since(v.migratedAt).Round(time.Second))
 	}
 }

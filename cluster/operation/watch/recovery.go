@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/poll"
 	"clusterctl/internal/text"
 )
@@ -72,7 +73,7 @@ func (c *recovery) restoreServices(ctx context.Context, failed int, cause error,
 	isMoving := len(drains) > 0 || c.pacemaker.services.isArriving()
 	snap := c.readFirst(ctx, isMoving)
 	if snap.state() == stateUnknown && isMoving && c.manager.isWatching() {
-		c.findings.WarnWith(c.manager.outageCode(), "", session.HowToFindCause(),
+		c.findings.Warn(c.manager.outageCode(), "", session.HowToFindCause(),
 			"could not verify that the services are running: no node reports their status")
 	}
 	if snap.state() != stateDown {
@@ -201,7 +202,7 @@ func (c *recovery) downProblems() (ps problem.Problems) {
 	}
 	format := text.SingularOrPlural(len(down),
 		"%s is down and could not be recovered (downtime so far: %s)", "%s are down and could not be recovered (downtime so far: %s)")
-	ps.AddWith(c.manager.outageCode(), "", session.HowToFindCause(), format, problem.AndList(down), time.Since(since).Round(time.Second))
+	ps.Add(c.manager.outageCode(), "", session.HowToFindCause(), format, problem.AndList(down), time.Since(since).Round(time.Second))
 	return ps
 }
 
@@ -218,7 +219,7 @@ func (c *recovery) endedOutages() (ps problem.Problems) {
 		}
 	}
 	for _, outcome := range slices.Sorted(maps.Keys(byOutcome)) {
-		ps.Warn(c.manager.outageCode(), "", "", "%s %s", problem.AndList(byOutcome[outcome]), outcome)
+		ps.Warn(c.manager.outageCode(), "", howto.None, "%s %s", problem.AndList(byOutcome[outcome]), outcome)
 	}
 	return ps
 }

@@ -20,6 +20,7 @@ import (
 	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/operation/verify"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // Recheck is operation.Executor.Recheck.
@@ -139,7 +140,7 @@ func (w *Watch) HasFenced() bool { return slices.ContainsFunc(w.Names(), w.pacem
 // NoteStopped records for Explain that a refused rollback leaves these members stopped.
 func (w *Watch) NoteStopped(names []string) {
 	if len(names) > 0 && w.recovery != nil {
-		w.recovery.lost.Add(problem.CodeInactive, "", "",
+		w.recovery.lost.Add(problem.CodeInactive, "", howto.None,
 			"cluster services will stay down on %s until the rollback can continue", problem.NamesOrCount(names))
 	}
 }
@@ -200,7 +201,7 @@ func (w *Watch) FindServicesDown(ctx context.Context) (ps problem.Problems) {
 	down := w.move.stillDown()
 	isResponsible := w.move.hasMoved && !w.Entry.Plan.Pauses
 	if len(down) > 0 && isResponsible {
-		ps.AddWith(problem.CodeNotRestored, "", session.HowToFindCause(), "%s", verify.NoLongerRunning(down))
+		ps.Add(problem.CodeNotRestored, "", session.HowToFindCause(), "%s", verify.NoLongerRunning(down))
 	}
 	return ps
 }

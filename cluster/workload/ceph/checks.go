@@ -45,7 +45,7 @@ func (cs clients) questionsFor(ps *problem.Problems, hosts Hosts) []*question {
 			remedy := howto.Join(howto.Step("Make sure that ceph status works on at least one node"),
 				howto.Step("It requires a quorum of monitors, the ceph-common package and the admin key"),
 				howto.Step("With cephadm, only hosts with the _admin label have the admin key"))
-			ps.AddWith(problem.CodeCeph, name, remedy,
+			ps.Add(problem.CodeCeph, name, remedy,
 				"cannot check whether this node is safe to stop, because no node can query Ceph: %s", cs.whyNoAsker(name))
 			continue
 		}
@@ -67,13 +67,13 @@ func (q *question) ask(ctx context.Context, c client) error {
 	switch no := textOf(sec["no"]); {
 	case strings.HasPrefix(no, "ceph mds "):
 		q.answer.Add(problem.CodeCeph, q.about,
-			"Make sure that CephFS has a standby metadata server on another node. See ceph fs status for the current ones.",
+			howto.Step("Make sure that CephFS has a standby metadata server on another node. See ceph fs status for the current ones"),
 			"Ceph reports that this node is not safe to stop: %s", no)
 	case no != "":
-		q.answer.Add(problem.CodeCeph, q.about, "Wait until Ceph has recovered. See ceph health detail for more information.",
+		q.answer.Add(problem.CodeCeph, q.about, howto.Step("Wait until Ceph has recovered. See ceph health detail for more information"),
 			"Ceph reports that this node is not safe to stop: %s", no)
 	case !isYes:
-		q.answer.AddWith(problem.CodeCeph, q.about,
+		q.answer.Add(problem.CodeCeph, q.about,
 			howto.Step("On "+q.asker+", check that Ceph has an active manager (OSD checks require one)", howto.On(q.asker, "ceph status")),
 			"cannot determine whether Ceph considers this node safe to stop: %s", textOf(sec["unknown"]))
 	}
@@ -86,7 +86,7 @@ func WarnOfPowerOff(ps *problem.Problems, name string, h Host) {
 		remedy := howto.Join(
 			howto.If("To prevent rebalancing, set noout from a Ceph admin node", howto.Manual("ceph osd set-group noout "+osds)),
 			howto.If("When the node is back, clear the flag", howto.Manual("ceph osd unset-group noout "+osds)))
-		ps.WarnWith(problem.CodeCeph, name, remedy,
+		ps.Warn(problem.CodeCeph, name, remedy,
 			"Ceph will rebalance the data on this node's OSDs if it stays off longer than mon_osd_down_out_interval (default: 10 minutes)")
 	}
 }
@@ -111,7 +111,7 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 		steps = append(steps, howto.Or("Alternatively, remove the node and leave the daemons running",
 			howto.Tool("delnode", "--force", name)))
 	}
-	ps.Report(force, problem.NewWith(problem.Error, problem.CodeCeph, name, howto.Join(steps...),
+	ps.Report(force, problem.New(problem.Error, problem.CodeCeph, name, howto.Join(steps...),
 		"these Ceph daemons would keep running on the node, but the cluster would no longer update their ceph.conf: %s",
 		problem.AndList(h.Daemons)))
 }
@@ -119,7 +119,7 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 // WarnOfDestroy is CheckRemoval for the end of the whole cluster.
 func WarnOfDestroy(ps *problem.Problems, name string, h Host) {
 	if h.HasDaemons() {
-		ps.Warn(problem.CodeCeph, name, "From now on, edit /etc/pve/ceph.conf on each node separately.",
+		ps.Warn(problem.CodeCeph, name, howto.Step("From now on, edit /etc/pve/ceph.conf on each node separately"),
 			"Ceph will keep running on this node (%s), but its configuration and keys will no longer be shared between the nodes",
 			problem.AndList(h.Daemons))
 	}

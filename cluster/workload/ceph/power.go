@@ -56,11 +56,11 @@ func FindHeldOSDs(v *view.View) problem.Problems {
 	case len(down) > 0:
 		remedy := howto.Join(checkHealth, howto.OrIf("If the disks are lost, mark the OSDs out from a Ceph admin node",
 			howto.Manual("ceph osd out "+strings.Join(down, " "))))
-		ps.WarnWith(problem.CodeCephNoout, "", remedy, "%s; still down: %s", held, problem.AndList(down))
+		ps.Warn(problem.CodeCephNoout, "", remedy, "%s; still down: %s", held, problem.AndList(down))
 	case holder.CephFault != "":
-		ps.WarnWith(problem.CodeCephNoout, "", checkHealth, "%s; Ceph does not respond: %s", held, holder.CephFault)
+		ps.Warn(problem.CodeCephNoout, "", checkHealth, "%s; Ceph does not respond: %s", held, holder.CephFault)
 	default:
-		ps.WarnWith(problem.CodeCephNoout, "", checkHealth, held)
+		ps.Warn(problem.CodeCephNoout, "", checkHealth, held)
 	}
 	return ps
 }

@@ -33,7 +33,7 @@ func TestAFlagThatStaysIsReportedOnce(t *testing.T) {
 	}
 	waits := &node.Facts{HoldsNoout: true, DownOSDs: []string{"osd.3", "$(reboot)"}}
 	ps := ceph.FindHeldOSDs(viewWith(&node.Facts{HoldsNoout: true}, waits, nil))
-	if len(ps) != 1 || ps[0].Code != problem.CodeCephNoout || !strings.HasSuffix(ps[0].Remedy, "ceph osd out osd.3") {
+	if len(ps) != 1 || ps[0].Code != problem.CodeCephNoout || !strings.HasSuffix(ps[0].Remedy.String(), "ceph osd out osd.3") {
 		t.Errorf("got %+v", ps)
 	}
 }
@@ -68,8 +68,8 @@ func TestARemovalNamesTheDaemonsOfTheNode(t *testing.T) {
 			t.Fatalf("%s: got %v", name, ps)
 		}
 		for _, command := range tt.want {
-			if !strings.Contains(ps[0].Remedy, command) {
-				t.Errorf("%s: no %q in:\n%s", name, command, ps[0].Remedy)
+			if !strings.Contains(ps[0].Remedy.String(), command) {
+				t.Errorf("%s: no %q in:\n%s", name, command, ps[0].Remedy.String())
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func TestTheRemovalOfAMonitorNamesCephConfOnProxmoxVE(t *testing.T) {
 		var ps problem.Problems
 		nodes := map[string]node.Node{"n1": machineWith{machine{t: t, ceph: `echo '{"mon":{"n3":["n3"]}}'`}, "osd.1"}}
 		ceph.WarnOfRemoval(t.Context(), &ps, viewWith(&node.Facts{PVE: pve}, nil, nil), nodes, []string{"n3"})
-		if len(ps) != 1 || (strings.Contains(ps[0].Remedy, "mon_host") && strings.Contains(ps[0].Remedy, "[mon.n3]")) != (pve != nil) {
+		if len(ps) != 1 || (strings.Contains(ps[0].Remedy.String(), "mon_host") && strings.Contains(ps[0].Remedy.String(), "[mon.n3]")) != (pve != nil) {
 			t.Errorf("Proxmox VE: %v: got %v", pve != nil, ps)
 		}
 	}

@@ -77,7 +77,7 @@ func checkDeviceJoin(ps *problem.Problems, j *view.Joining) {
 func CheckDeviceVotes(ps *problem.Problems, v *view.View, nodes []machine.NodeSpec) {
 	for _, n := range nodes {
 		if v.HasDevice() && n.Votes != nil && *n.Votes != 1 {
-			ps.Add(problem.CodeDevice, n.Name, "Omit the votes option.",
+			ps.Add(problem.CodeDevice, n.Name, howto.Step("Omit the votes option"),
 				"cannot assign %s: with a quorum device, every node must have exactly one vote", problem.CountOf(*n.Votes, "vote"))
 		}
 	}
@@ -91,12 +91,12 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	}
 	for _, n := range leaving {
 		if device.TieBreaker == fmt.Sprint(n.Conf.ID) {
-			ps.AddWith(problem.CodeDevice, n.Name,
+			ps.Add(problem.CodeDevice, n.Name,
 				howto.Step("Unset the tie breaker first", howto.Tool("conf", "unset", "quorum.device.net.tie_breaker", "--restart")),
 				"the node is the quorum device's tie breaker (quorum.device.net.tie_breaker)")
 		}
 		if n.Facts == nil {
-			ps.Warn(problem.CodeDevice, n.Name, "",
+			ps.Warn(problem.CodeDevice, n.Name, howto.None,
 				"the node's certificate cannot be revoked; if the node starts with its old files and can reach %s, it may block the quorum device",
 				device.Host)
 		}
@@ -108,12 +108,12 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	case left != 1:
 		warnOfOddNodes(ps, device, left)
 	case dependsOnDevice: // the removal takes nothing from it, and the device is ready for a successor
-		ps.WarnWith(problem.CodeDevice, "",
+		ps.Warn(problem.CodeDevice, "",
 			howto.Join(howto.Step("Add a second node", howto.Tool("add", "NODE")),
 				howto.Or("Alternatively, remove the quorum device", howto.Tool("qdevice", "remove"))),
 			"only one node will remain, and its quorum may still depend on the quorum device")
 	default:
-		ps.AddWith(problem.CodeDevice, "", howto.Step("Remove the quorum device first", howto.Tool("qdevice", "remove")),
+		ps.Add(problem.CodeDevice, "", howto.Step("Remove the quorum device first", howto.Tool("qdevice", "remove")),
 			"only one node would remain, and it would depend on the quorum device")
 	}
 }
@@ -121,7 +121,7 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 // warnOfOddNodes warns that ffsplit gains nothing with an odd number of nodes.
 func warnOfOddNodes(ps *problem.Problems, device *corosyncconf.Device, nodes int) {
 	if device.Algorithm == "ffsplit" && nodes%2 == 1 {
-		ps.WarnWith(problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", howto.Tool("qdevice", "remove")),
+		ps.Warn(problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", howto.Tool("qdevice", "remove")),
 			"a quorum device has no benefit with %d nodes; if the device goes down, "+
 				"the number of node failures that the cluster can tolerate drops by one", nodes)
 	}
@@ -156,7 +156,7 @@ func UnregisterDevice() node.Op { return op.UnregisterDevice(QdeviceUnit) }
 // CheckDevicePackage refuses a node without the daemon of a quorum device.
 func CheckDevicePackage(ps *problem.Problems, f *node.Facts) {
 	if !f.Units[QdeviceUnit].Loaded {
-		ps.AddWith(problem.CodeNotInstalled, f.Node,
+		ps.Add(problem.CodeNotInstalled, f.Node,
 			howto.Step("On the node, install corosync-qdevice", howto.Shell(machine.InstallHint(f.OS, "corosync-qdevice"))),
 			"corosync-qdevice is not installed")
 	}

@@ -161,7 +161,7 @@ func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, cha
 		}
 		i := slices.IndexFunc(change.Planned, func(m crm.Move) bool { return m.Resource == risk.Subject && len(m.From) > 0 })
 		if i < 0 || !site.Blocks(change.Planned[i:i+1]) || !risk.IsFault || site.LacksAgent(risk.Subject, risk.Node) {
-			ps.WarnWith(risk.Code, "", risk.Remedy, "%s", risk.Message)
+			ps.Warn(risk.Code, "", risk.Remedy, "%s", risk.Message)
 			continue
 		}
 		ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(risk.Subject, risk.Node)...))

@@ -68,7 +68,7 @@ func howToManage(n *view.Node) (why string, remedy howto.Remedy) {
 func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 	CheckSBDAndDLM(ps, n.Facts, n.Name)
 	if n.Facts.Fencing != node.FencingOff {
-		ps.AddWith(problem.CodeFence, n.Name,
+		ps.Add(problem.CodeFence, n.Name,
 			howto.Step("Stop Pacemaker on the node first", view.CommandOnNode(n, "systemctl stop pacemaker")),
 			"the node would lose quorum while Pacemaker is running, and fencing may be enabled")
 	}
@@ -81,7 +81,7 @@ func CheckStop(ps *problem.Problems, n *view.Node) {
 			"cannot get Pacemaker status, so the effect on the node's resources is unknown")
 	}
 	if blocked := resourcesOn(n, func(r crm.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {
-		ps.AddWith(problem.CodeUnmanaged, n.Name, howToCleanUp(n),
+		ps.Add(problem.CodeUnmanaged, n.Name, howToCleanUp(n),
 			"Pacemaker cannot shut down because the following resources have failed and are blocked: %s", resourceList(blocked))
 		return
 	}
@@ -91,12 +91,12 @@ func CheckStop(ps *problem.Problems, n *view.Node) {
 	}
 	why, remedy := howToManage(n)
 	if n.Facts.Units["sbd"].Running() {
-		ps.AddWith(problem.CodeFence, n.Name, remedy,
+		ps.Add(problem.CodeFence, n.Name, remedy,
 			"%s; sbd may reset the node if Pacemaker shuts down with %s still running", why, resourceList(unmanaged))
 		return
 	}
-	ps.Warn(problem.CodeUnmanaged, n.Name, "Bring the node back into the cluster before Pacemaker manages these resources again. "+
-		"Otherwise the node will be fenced, or the resources will run on two nodes at once.",
+	ps.Warn(problem.CodeUnmanaged, n.Name, howto.Step("Bring the node back into the cluster before Pacemaker manages these resources again. "+
+		"Otherwise the node will be fenced, or the resources will run on two nodes at once"),
 		"%s; Pacemaker will not stop or move %s, which may keep running on this node", why, resourceList(unmanaged))
 }
 
@@ -109,7 +109,7 @@ func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force
 	CheckKnown(ps, n, "If you are sure that no resources are running on the node, use --force.")
 	if on := Contact(v); n.Facts.Pacemaker == nil && on != nil { // the others remember what it has left running
 		if unmanaged := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, isUnmanaged); len(unmanaged) > 0 {
-			ps.AddWith(problem.CodeUnmanaged, n.Name,
+			ps.Add(problem.CodeUnmanaged, n.Name,
 				howto.Join(howto.Step("Start the cluster services on the node", howto.Tool("start", n.Name)),
 					howto.Step("Then put the resources back under Pacemaker's control before you remove the node")),
 				"Pacemaker left %s running on this node; after the removal, a second copy could start on another node", resourceList(unmanaged))
@@ -117,7 +117,7 @@ func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force
 	}
 	if unmanaged := resourcesOn(n, isUnmanaged); len(unmanaged) > 0 {
 		why, remedy := howToManage(n)
-		ps.AddWith(problem.CodeUnmanaged, n.Name, remedy,
+		ps.Add(problem.CodeUnmanaged, n.Name, remedy,
 			"%s, so %s would keep running on this node; a second copy could start on another node", why, resourceList(unmanaged))
 	}
 }
@@ -129,7 +129,7 @@ func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 		return
 	}
 	if ids := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return true }); len(ids) > 0 {
-		ps.Warn(problem.CodeFenced, n.Name, "Make sure that the node is powered off, or its resources will run on two nodes at once.",
+		ps.Warn(problem.CodeFenced, n.Name, howto.Step("Make sure that the node is powered off, or its resources will run on two nodes at once"),
 			"the node has not been fenced; once it is removed, Pacemaker will start %s on other nodes without fencing it", resourceList(ids))
 	}
 }
@@ -211,7 +211,7 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 func CheckSkippedMember(ps *problem.Problems, v *view.View, n *view.Node) {
 	mayFence := func(f *node.Facts) bool { return f.Fencing != node.FencingOff || f.Units["sbd"].Running() }
 	if !n.IsRead() && v.StateOf(n).IsInPartition() && slices.ContainsFunc(v.ReachedFacts(), mayFence) {
-		ps.AddWith(problem.CodeFence, n.Name,
+		ps.Add(problem.CodeFence, n.Name,
 			howto.Join(howto.Step("Restore SSH access to the node"),
 				howto.Or("Alternatively, stop the cluster services from the node's console first",
 					howto.Shell("systemctl stop pacemaker corosync"))),
@@ -230,7 +230,7 @@ func howToCleanUp(on *view.Node) howto.Remedy {
 // CheckKnown refuses what is safe only if the state of pacemaker on the node is known. otherwise is an alternative remedy.
 func CheckKnown(ps *problem.Problems, n *view.Node, otherwise string) {
 	if n.Facts.Fencing == node.FencingUnknown {
-		ps.AddWith(problem.CodeFence, n.Name, howto.Join(howto.Say(howToAsk), howto.Say(otherwise).AsAlternative("")),
+		ps.Add(problem.CodeFence, n.Name, howto.Join(howto.Say(howToAsk), howto.Say(otherwise).AsAlternative("")),
 			"Pacemaker is running but not reporting its status; cannot tell which resources are active or whether fencing is enabled")
 	}
 }
@@ -248,9 +248,9 @@ func CheckDisconnection(ps *problem.Problems, n *view.Node, isAllAtRisk bool) bo
 	}
 	switch {
 	case n.Facts.Units["sbd"].Running():
-		ps.AddWith(problem.CodeFence, n.Name, remedy, "corosync may lose its only link, which could cause sbd to reset the node")
+		ps.Add(problem.CodeFence, n.Name, remedy, "corosync may lose its only link, which could cause sbd to reset the node")
 	case isAllAtRisk && n.Facts.Fencing != node.FencingOff:
-		ps.AddWith(problem.CodeFence, n.Name, remedy, "the node may lose quorum while Pacemaker is running, and fencing may be enabled")
+		ps.Add(problem.CodeFence, n.Name, remedy, "the node may lose quorum while Pacemaker is running, and fencing may be enabled")
 	default:
 		return true
 	}
@@ -264,7 +264,7 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	}
 	state := n.Facts.Pacemaker
 	if state == nil {
-		ps.AddWith(problem.CodePacemaker, n.Name, howto.Step("Check that crm_mon works on the node", howto.Shell("crm_mon -1")),
+		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Check that crm_mon works on the node", howto.Shell("crm_mon -1")),
 			"cannot get resource status from Pacemaker")
 		return
 	}
@@ -276,11 +276,11 @@ func CheckDrain(ps *problem.Problems, n *view.Node) {
 	}
 	switch {
 	case state.Maintenance:
-		ps.AddWith(problem.CodeUnmanaged, n.Name,
+		ps.Add(problem.CodeUnmanaged, n.Name,
 			howto.Step("First turn off maintenance mode by running this on any node", howto.OnAny("crm_attribute -n maintenance-mode -D")),
 			"the cluster is in maintenance mode, so putting the node in standby would not move any resources")
 	case len(unmanaged) > 0:
-		ps.Add(problem.CodeUnmanaged, n.Name, "Put these resources back under Pacemaker's control, or stop them. See crm_mon -1 for details.",
+		ps.Add(problem.CodeUnmanaged, n.Name, howto.Step("Put these resources back under Pacemaker's control, or stop them. See crm_mon -1 for details"),
 			"standby mode cannot move unmanaged or blocked resources: %s", problem.AndList(unmanaged))
 	}
 }
@@ -293,7 +293,7 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, before *crm.Baseline
 	}
 	isOff := func(r crm.Resource) bool { return r.Disabled && !r.IsActive() && before.Running[r.ID] > 0 }
 	if off := on.Facts.Pacemaker.IDsWhere(isOff); len(off) > 0 {
-		ps.Warn(problem.CodeResource, "", "To start them again, use pcs resource enable or crm resource start.",
+		ps.Warn(problem.CodeResource, "", howto.Step("To start them again, use pcs resource enable or crm resource start"),
 			"some resources were disabled during the operation, and are still stopped: %s", resourceList(off))
 	}
 }
@@ -306,11 +306,11 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline)
 	}
 	on := Contact(v)
 	if on == nil || !HasJoined(on) {
-		ps.AddWith(problem.CodePacemaker, "", howToDiagnose(), "cannot get the current resource status from Pacemaker")
+		ps.Add(problem.CodePacemaker, "", howToDiagnose(), "cannot get the current resource status from Pacemaker")
 		return
 	}
 	if lost := before.ShortfallIn(on.Facts.Pacemaker); len(lost) > 0 {
-		ps.AddWith(problem.CodeResource, "", howToDiagnose(), "some resources have not fully recovered: %s", resourceList(lost))
+		ps.Add(problem.CodeResource, "", howToDiagnose(), "some resources have not fully recovered: %s", resourceList(lost))
 	}
 }
 

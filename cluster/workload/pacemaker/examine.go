@@ -130,7 +130,7 @@ func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 		diagnoseNoNode(ps, on)
 	}
 	for _, r := range e.unfenceable {
-		ps.AddWith(r.Code, r.Node, r.Remedy, "%s", r.Message)
+		ps.Add(r.Code, r.Node, r.Remedy, "%s", r.Message)
 	}
 	e.diagnoseSuccessors(ps)
 	e.diagnoseMoves(ps, on)
@@ -146,12 +146,12 @@ func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.
 		remedy = howto.Join(remedy,
 			howto.If("To prevent this from happening again, remove PCMK_node_start_state from "+e.standbyBy[names[0]]))
 	}
-	ps.AddWith(problem.CodeCannotRun, "", remedy, "%s", message)
+	ps.Add(problem.CodeCannotRun, "", remedy, "%s", message)
 }
 
 func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
 	if e.constraintsErr != nil {
-		ps.WarnWith(problem.CodeNoAnswer, on.Name,
+		ps.Warn(problem.CodeNoAnswer, on.Name,
 			howto.Step("To investigate, run the query manually", view.CommandOnNode(on, "cibadmin --query --scope constraints")),
 			"cannot check the Pacemaker constraints because cibadmin failed: %v", e.constraintsErr)
 	}
@@ -167,6 +167,6 @@ func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
 		}
 		remedy := howto.If("If the constraint is no longer needed, remove it (the resource may move as a result)",
 			view.CommandOnNode(on, ssh.Quote(clear...)))
-		ps.WarnWith(problem.CodeLeftMove, "", remedy, format, c.ID, c.Resource, where)
+		ps.Warn(problem.CodeLeftMove, "", remedy, format, c.ID, c.Resource, where)
 	}
 }

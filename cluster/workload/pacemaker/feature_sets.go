@@ -61,13 +61,13 @@ func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
 	switch theirs := oldestFeatureSet(members, nil); {
 	case theirs == "" || own == "" && !f.Units["pacemaker"].Loaded:
 	case own == "":
-		ps.WarnWith(problem.CodeNotKnown, f.Node,
+		ps.Warn(problem.CodeNotKnown, f.Node,
 			howto.Step("Run this on the node and on a cluster member, and compare the feature sets", howto.Shell("pacemakerd --features")),
 			"cannot tell whether Pacemaker can join the cluster: pacemakerd --features did not report a feature set (the cluster uses %s)",
 			theirs)
 	case compareSets(own, theirs) < 0:
 		ps.Report(!members.IsQuorate(), problem.New(problem.Error, problem.CodeVersion, f.Node,
-			"Install the same Pacemaker version as on the existing members.",
+			howto.Step("Install the same Pacemaker version as on the existing members"),
 			"Pacemaker is too old to join the cluster: this node has feature set %s, but the cluster uses %s", own, theirs))
 	}
 }
@@ -111,7 +111,7 @@ func diagnoseFeatureSets(ps *problem.Problems, v *view.View, on *view.Node) {
 		}
 	}
 	upgrade := howto.Tool(append([]string{"upgrade"}, older...)...)
-	ps.WarnWith(problem.CodeVersionMix, "", howto.Step("Upgrade the older nodes before restarting them", upgrade),
+	ps.Warn(problem.CodeVersionMix, "", howto.Step("Upgrade the older nodes before restarting them", upgrade),
 		"Pacemaker feature sets differ (%s); the last node that runs the older version will be unable to rejoin if it is stopped",
 		strings.Join(texts, "; "))
 }

@@ -19,7 +19,7 @@ import (
 // CheckDisklessSBD refuses to stop corosync on a node if sbd would then reset one of those that keep running.
 func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 	if reset := resetByStop(v, n); len(reset) > 0 {
-		ps.AddWith(problem.CodeFence, n.Name,
+		ps.Add(problem.CodeFence, n.Name,
 			howto.Join(howto.Step("Bring any offline nodes back online, or add a quorum device", AddDevice.Commands()...),
 				howto.Or("To stop the whole cluster instead, run", howto.Tool("stop", "--all"))),
 			"stopping corosync on this node would cause diskless sbd to reset %s", problem.AndList(reset))
@@ -30,7 +30,7 @@ func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 // stops it with corosync. It accepts a lock manager only if pacemaker stops it.
 func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
 	if sbd := n.Facts.Units["sbd"]; sbd.Running() && !sbd.Enabled {
-		ps.WarnWith(problem.CodeFence, n.Name, howto.Step("Enable sbd", view.CommandOnNode(n, "systemctl enable sbd")),
+		ps.Warn(problem.CodeFence, n.Name, howto.Step("Enable sbd", view.CommandOnNode(n, "systemctl enable sbd")),
 			"sbd is running but not enabled, so it will not start the next time corosync starts")
 	}
 	controllers := resourcesOn(n, crm.Resource.IsDLM)
@@ -43,7 +43,7 @@ func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
 func usesDLM(f *node.Facts) bool { return f.Units["dlm"].Running() || f.DLM }
 
 func refuseDLM(ps *problem.Problems, name string) {
-	ps.AddWith(problem.CodeFence, name,
+	ps.Add(problem.CodeFence, name,
 		howto.Join(howto.Step("Stop everything on the node that uses dlm, such as shared file systems and clustered LVM"),
 			howto.Step("Then stop dlm on the node (if Pacemaker manages dlm, stop Pacemaker instead)", howto.Shell("systemctl stop dlm"))),
 		"the distributed lock manager (dlm) is in use")
@@ -60,7 +60,7 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 	users := activeMembersWith(v, usesDLM)
 	stopsAll := func(s risk.Stop) bool { return s.IsWholeCluster }
 	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Stops, stopsAll) {
-		p.Notes.WarnWith(problem.CodeLeftToDo, "",
+		p.Notes.Warn(problem.CodeLeftToDo, "",
 			howto.Join(
 				howto.Step("Stop and start the whole cluster", howto.Tool("stop", "--all"), howto.Tool("start", "--all")),
 				howto.Step("Until then, keep the old networks up and do not restart individual nodes")),
@@ -84,7 +84,7 @@ func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
 	idle := lists.Filter(nodes, func(n *view.Node) bool { return usesSBD(n.Facts) && !runsSBD(n.Facts) })
 	if len(idle) > 0 {
-		ps.WarnWith(problem.CodeFence, "",
+		ps.Warn(problem.CodeFence, "",
 			howto.If("If you do not intend to use sbd, disable it on each affected node first",
 				howto.OnEach(view.NamesOf(idle), "systemctl disable sbd")...),
 			"sbd is enabled but not running on %s; "+
@@ -127,7 +127,7 @@ func starvesWatchdog(v *view.View, size int, isQuorate bool) bool {
 // CheckSBDAndDLM refuses to stop corosync if sbd or dlm would then fence the node.
 func CheckSBDAndDLM(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Units["sbd"].Running() {
-		ps.AddWith(problem.CodeFence, name,
+		ps.Add(problem.CodeFence, name,
 			howto.Step("Stop Pacemaker and then corosync manually on the node", howto.Shell("systemctl stop pacemaker corosync")),
 			"sbd is running and may reset the node (sbd can only be stopped together with corosync)")
 	}

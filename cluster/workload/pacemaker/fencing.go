@@ -55,13 +55,13 @@ func (x *examiner) findUnfenceable(ctx context.Context, v *view.View) []risk.Ris
 
 // FenceRaceWarning is for a plan that leaves two nodes with two_node and fencing.
 func FenceRaceWarning() problem.Problem {
-	return problem.NewWith(problem.Warning, problem.CodeTwoNode, "",
+	return problem.New(problem.Warning, problem.CodeTwoNode, "",
 		howto.Join(AddDevice, howto.Or("Alternatively, give one node a head start by setting priority-fencing-delay or pcmk_delay_base")),
 		"with two_node, the nodes may fence each other if they lose contact (fence race)")
 }
 
 func fenceDeviceWarning(newNode string) problem.Problem {
-	return problem.NewWith(problem.Warning, problem.CodeLeftToDo, newNode,
+	return problem.New(problem.Warning, problem.CodeLeftToDo, newNode,
 		howto.Join(howto.Step("Make sure that a fence device covers the new node"),
 			howto.Step("On an existing member, list the devices that can fence the new node",
 				howto.OnAny(ssh.Quote("stonith_admin", "--list", newNode)))),

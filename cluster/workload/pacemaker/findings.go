@@ -39,28 +39,28 @@ func diagnoseDaemon(ps *problem.Problems, n *view.Node, isUsed bool) {
 	log := view.CommandOnNode(n, "journalctl -u pacemaker -n 50")
 	switch unit := f.Units["pacemaker"]; {
 	case unit.Active == "failed":
-		ps.AddWith(problem.CodePacemaker, n.Name, howto.Step("Fix the cause, then start Pacemaker", start),
+		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Fix the cause, then start Pacemaker", start),
 			"%s", withLog(f, "Pacemaker has failed"))
 	case f.Holder != nil: // an operation may be restarting it
 	case unit.Active == "activating":
-		ps.WarnWith(problem.CodePacemaker, n.Name, howto.If("If this persists, check the log", log),
+		ps.Warn(problem.CodePacemaker, n.Name, howto.If("If this persists, check the log", log),
 			"%s", withLog(f, "Pacemaker is still starting or is stuck in a restart loop"))
 	case unit.Masked && !unit.Running():
 		if isUsed && f.CIB {
-			ps.WarnWith(problem.CodePacemaker, n.Name, howto.Step("Unmask the unit", view.CommandOnNode(n, "systemctl unmask pacemaker")),
+			ps.Warn(problem.CodePacemaker, n.Name, howto.Step("Unmask the unit", view.CommandOnNode(n, "systemctl unmask pacemaker")),
 				"pacemaker.service is masked, so the node cannot host resources")
 		}
 	case !unit.Running():
 		if unit.Loaded && (isUsed && f.CIB || unit.Enabled) {
-			ps.WarnWith(problem.CodePacemaker, n.Name, howto.Step("Start Pacemaker", start),
+			ps.Warn(problem.CodePacemaker, n.Name, howto.Step("Start Pacemaker", start),
 				"Pacemaker is not running, so the node cannot host resources")
 		}
 	case f.PacemakerErr != nil:
-		ps.WarnWith(problem.CodePacemaker, n.Name,
+		ps.Warn(problem.CodePacemaker, n.Name,
 			howto.Step("Check that the Pacemaker command-line tools are installed and working", view.CommandOnNode(n, "crm_mon -1")),
 			"cannot get Pacemaker status: %v", f.PacemakerErr)
 	case f.Pacemaker != nil && !HasJoined(n):
-		ps.WarnWith(problem.CodePacemaker, n.Name,
+		ps.Warn(problem.CodePacemaker, n.Name,
 			howto.Step("Wait for Pacemaker to join, which takes about 20 seconds after startup", howto.Tool("start", "--wait", n.Name)),
 			"Pacemaker is running but has not joined the cluster")
 	}
@@ -83,7 +83,7 @@ func diagnoseFormerNodes(ps *problem.Problems, v *view.View, on *view.Node) {
 	for _, n := range on.Facts.Pacemaker.Nodes {
 		id, err := strconv.ParseUint(n.ID, 10, 32)
 		if err == nil && n.Type == "member" && !n.Online && !view.HasNodeID(v.Conf.Config().Nodes, node.ID(id)) {
-			ps.WarnWith(problem.CodePacemaker, "", howToForget(on, n),
+			ps.Warn(problem.CodePacemaker, "", howToForget(on, n),
 				"node id %d (%s) is not in corosync.conf, but Pacemaker still lists it and may fence it", id, n.Name)
 		}
 	}
@@ -105,14 +105,15 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 	for _, n := range s.Nodes {
 		hasFailed := func(e crm.FenceEvent) bool { return e.Target == n.Name && e.Status == "failed" }
 		if n.Unclean && slices.ContainsFunc(s.FenceEvents, hasFailed) {
-			ps.AddWith(problem.CodeCannotFence, "",
+			ps.Add(problem.CodeCannotFence, "",
 				howto.Join(howto.Step("Fix the fence device"),
 					howto.Or("Alternatively, power off "+n.Name+" manually"),
 					howto.If("Only after the node is powered off, confirm the fencing from a cluster member",
 						howto.OnAny(ssh.Quote("stonith_admin", "--confirm", n.Name)))),
 				"Pacemaker failed to fence %s and will not recover its resources until fencing succeeds", n.Name)
 		} else if n.Unclean {
-			ps.Warn(problem.CodeFenced, "", "", "%s is unclean; Pacemaker will not recover its resources until it has been fenced", n.Name)
+			ps.Warn(problem.CodeFenced, "", howto.None,
+				"%s is unclean; Pacemaker will not recover its resources until it has been fenced", n.Name)
 		}
 	}
 	isService := func(r crm.Resource) bool { return !r.IsFenceDevice() }
@@ -126,7 +127,7 @@ func diagnoseFencing(ps *problem.Problems, on *view.Node) {
 	} else if runsSBD(on.Facts) {
 		return
 	}
-	ps.AddWith(problem.CodeCannotFence, "", remedy,
+	ps.Add(problem.CodeCannotFence, "", remedy,
 		"fencing (STONITH) is enabled, but there is no working fence device; resources will not be recovered if a node fails")
 }
 
@@ -149,7 +150,7 @@ func diagnoseResources(ps *problem.Problems, on *view.Node) {
 	for _, id := range s.IDsWhere(func(r crm.Resource) bool { return isDown(s, r) }) {
 		i := slices.IndexFunc(s.Failures, func(f crm.Failure) bool { return f.Resource == id })
 		if i >= 0 { // otherwise its node is unclean
-			ps.AddWith(problem.CodeResource, "", howToCleanUp(on), "resource %s has not recovered: %s", id, s.Failures[i])
+			ps.Add(problem.CodeResource, "", howToCleanUp(on), "resource %s has not recovered: %s", id, s.Failures[i])
 		}
 	}
 }

@@ -211,7 +211,7 @@ func checkStopped(ps *problem.Problems, nodes []string, now, after *crm.State) {
 		stuck := after.IDsWhere(func(r crm.Resource) bool { return r.RunsOn(name) && !slices.Contains(unmanaged, r.ID) })
 		if len(stuck) > 0 {
 			ps.Add(problem.CodeUnmanaged, name,
-				"Put the unmanaged resources back under Pacemaker's control, or clear any failures. See crm_mon -1 for details.",
+				howto.Step("Put the unmanaged resources back under Pacemaker's control, or clear any failures. See crm_mon -1 for details"),
 				"Pacemaker would hang during shutdown because unmanaged or blocked resources prevent %s from stopping",
 				resourceList(stuck))
 		}

@@ -33,14 +33,14 @@ func WarnOfReferences(ctx context.Context, ps *problem.Problems, v *view.View, n
 	}
 	x.readPlacement(ctx)
 	if x.constraintsErr != nil {
-		ps.WarnWith(problem.CodeLeftover, "", howto.Step("After the removal, run", howto.Tool("doctor")),
+		ps.Warn(problem.CodeLeftover, "", howto.Step("After the removal, run", howto.Tool("doctor")),
 			"cannot determine whether Pacemaker's configuration refers to %s: %v", problem.OrList(names), x.constraintsErr)
 		return
 	}
 
 	const lead = "After the removal, delete the references on any node, unless a successor gets the same name"
 	if places, remedy := x.referencesTo(lead, names...); places != "" {
-		ps.WarnWith(problem.CodeLeftover, "", remedy, "Pacemaker's configuration will still refer to %s in %s", problem.OrList(names), places)
+		ps.Warn(problem.CodeLeftover, "", remedy, "Pacemaker's configuration will still refer to %s in %s", problem.OrList(names), places)
 	}
 }
 
@@ -59,7 +59,7 @@ func (e Examination) diagnoseFormerNames(ps *problem.Problems, v *view.View, on 
 	for _, name := range former {
 		renames = append(renames, howto.Tool("rename", name, "NAME"))
 	}
-	ps.WarnWith(problem.CodeLeftover, "", howto.Join(removal, howto.OrIf("If a node was renamed, update them instead", renames...)),
+	ps.Warn(problem.CodeLeftover, "", howto.Join(removal, howto.OrIf("If a node was renamed, update them instead", renames...)),
 		"%s %s, but Pacemaker's configuration has references in %s", problem.AndList(former),
 		text.SingularOrPlural(len(former), "is not a cluster node", "are not cluster nodes"), places)
 }

@@ -45,7 +45,7 @@ func (h Handover) Decide(ps *problem.Problems, j *view.Joining) HandoverFiles {
 			g.key = key
 		} else if key != nil {
 			ps.Warn(problem.CodeLeftToDo, f.Node,
-				"Use --prepare to install Pacemaker first, or copy the key later and set its owner to hacluster:haclient.",
+				howto.Step("Use --prepare to install Pacemaker first, or copy the key later and set its owner to hacluster:haclient"),
 				"Pacemaker is not installed, so %s will not be copied to this node", pacemakerKeyPath)
 		}
 		CheckFeatureSet(ps, j.Members, f)
@@ -68,7 +68,7 @@ func (h Handover) pacemakerKey(ps *problem.Problems) []byte {
 	}
 	if len(holders) > 1 {
 		ps.Warn(problem.CodeKeyDrift, "",
-			"Copy this key to the remaining members. Remote nodes and bundles require the same key on every node.",
+			howto.Step("Copy this key to the remaining members. Remote nodes and bundles require the same key on every node"),
 			"%s is not the same on all members; new nodes will get the key from %s", pacemakerKeyPath, problem.AndList(holders[string(key)]))
 	}
 	return key
@@ -112,11 +112,11 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 		switch missing := slices.IndexFunc(accounts, isMissing); {
 		case exists && bytes.Equal(text, files[name]):
 		case exists:
-			ps.WarnWith(problem.CodeLeftToDo, f.Node,
+			ps.Warn(problem.CodeLeftToDo, f.Node,
 				howto.If("If the files should match, copy the file from an existing member, then restart the cluster services", restart),
 				"%s/%s differs from the copy on the existing members and will not be replaced", uidgidDir, name)
 		case missing >= 0:
-			ps.WarnWith(problem.CodeLeftToDo, f.Node,
+			ps.Warn(problem.CodeLeftToDo, f.Node,
 				howto.Step("Create the user or group, copy the file from an existing member, then restart the cluster services", restart),
 				"%s/%s will not be copied: %s %q does not exist on this node, which would prevent corosync from starting",
 				uidgidDir, name, accounts[missing].kind, accounts[missing].name)
@@ -131,7 +131,7 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
 	note := func(applies func(inventory) bool, message string, remedy howto.Remedy) {
 		if i := slices.IndexFunc(h.members, applies); i >= 0 {
-			ps.WarnWith(problem.CodeLeftToDo, f.Node, remedy, "%s", message)
+			ps.Warn(problem.CodeLeftToDo, f.Node, remedy, "%s", message)
 		}
 	}
 	note(func(m inventory) bool { return m.usesPCS }, "the cluster uses pcs, but pcs is not yet authenticated to this node",

@@ -19,9 +19,10 @@ func bringsCIB(f *node.Facts) bool { return f.CIB || Runs(f) }
 func CheckFounder(ps *problem.Problems, f *node.Facts) {
 	switch {
 	case f.PVE != nil:
-		ps.Add(problem.CodeBadOption, f.Node, "Omit --pacemaker.", "the node is running Proxmox VE, which has its own HA manager")
+		ps.Add(problem.CodeBadOption, f.Node, howto.Step("Omit --pacemaker"),
+			"the node is running Proxmox VE, which has its own HA manager")
 	case !f.Units["pacemaker"].Loaded:
-		ps.AddWith(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit), "Pacemaker is not installed")
+		ps.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit), "Pacemaker is not installed")
 	}
 }
 
@@ -39,7 +40,8 @@ func SetCIBAside(ps *problem.Problems, j *view.Joining) []node.Step {
 			nodes = append(nodes, f.Node)
 		}
 		if f.CIB {
-			ps.Warn(problem.CodeOtherCluster, f.Node, "", "the existing Pacemaker configuration will be renamed to %s.bak", node.CIBPath)
+			ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
+				"the existing Pacemaker configuration will be renamed to %s.bak", node.CIBPath)
 		}
 	}
 	if len(nodes) == 0 {
@@ -121,7 +123,7 @@ func warnOfMissingPacemaker(j *view.Joining, ps *problem.Problems) {
 		if j.Members != nil {
 			remedy = howToInstall(f, Unit)
 		}
-		ps.WarnWith(problem.CodeNotInstalled, f.Node, remedy, "Pacemaker is not installed, but the other nodes use it")
+		ps.Warn(problem.CodeNotInstalled, f.Node, remedy, "Pacemaker is not installed, but the other nodes use it")
 	}
 }
 

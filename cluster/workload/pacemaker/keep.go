@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // KeptResources are the steps around a restart during which resources keep running.
@@ -32,13 +33,13 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	}
 	contact := Contact(v)
 	if contact == nil {
-		ps.AddWith(problem.CodePacemaker, "", howToDiagnose(),
+		ps.Add(problem.CodePacemaker, "", howToDiagnose(),
 			"cannot keep resources running: Pacemaker is not running on any cluster member")
 		return KeptResources{}, ps
 	}
 	state := contact.Facts.Pacemaker
 	if ids := state.IDsWhere(func(r crm.Resource) bool { return r.Role == crm.Promoted }); len(ids) > 0 {
-		notes.Warn(problem.CodeResource, "", "", "restarting clears the promotion scores for %s; "+
+		notes.Warn(problem.CodeResource, "", howto.None, "restarting clears the promotion scores for %s; "+
 			"the promoted role will move unless the resource agent restores the scores when probed", resourceList(ids))
 	}
 	if state.Maintenance {
@@ -73,13 +74,14 @@ func checkKeepable(ps *problem.Problems, n *view.Node) {
 	const remedy = "Omit --keep-resources to let the resources move to other nodes."
 	switch {
 	case n.Facts.Pacemaker == nil:
-		ps.Add(problem.CodePacemaker, n.Name, "Check that crm_mon is installed and working on the node.", "cannot get Pacemaker status")
+		ps.Add(problem.CodePacemaker, n.Name, howto.Step("Check that crm_mon is installed and working on the node"),
+			"cannot get Pacemaker status")
 	case n.Facts.DLM || len(resourcesOn(n, crm.Resource.IsDLM)) > 0:
-		ps.Add(problem.CodeFence, n.Name, remedy,
+		ps.Add(problem.CodeFence, n.Name, howto.Say(remedy),
 			"the distributed lock manager (dlm) is running, so the node would be fenced when corosync stops")
 	case usesSBD(n.Facts) && !n.Facts.Pacemaker.IsAtLeast(2, 1):
 		// sbd does not report its version. Every distribution with pacemaker 2.1 has a later one than 1.4.1.
-		ps.Add(problem.CodeFence, n.Name, remedy,
+		ps.Add(problem.CodeFence, n.Name, howto.Say(remedy),
 			"sbd may reset the node if Pacemaker stops with resources running; "+
 				"this affects sbd older than 1.4.1, which may be installed because Pacemaker is older than 2.1")
 	}

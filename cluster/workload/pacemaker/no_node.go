@@ -21,7 +21,7 @@ func diagnoseStandstill(ps *problem.Problems, v *view.View, on *view.Node) {
 		return
 	}
 	if ids := s.IDsWhere(func(r crm.Resource) bool { return isWanted(s, r) }); len(ids) > 0 {
-		ps.AddWith(problem.CodeCannotRun, "", howToEndStandby(v, on), "no node can run %s: all nodes are in standby", resourceList(ids))
+		ps.Add(problem.CodeCannotRun, "", howToEndStandby(v, on), "no node can run %s: all nodes are in standby", resourceList(ids))
 	}
 }
 
@@ -38,7 +38,7 @@ func diagnoseNoNode(ps *problem.Problems, on *view.Node) {
 		return
 	}
 	slices.Sort(reasons)
-	ps.WarnWith(problem.CodeCannotRun, "",
+	ps.Warn(problem.CodeCannotRun, "",
 		howto.Join(howto.Step("Bring an eligible node back online, take a node out of standby, or remove a constraint"), howToShowScores(on)),
 		"no node can run %s: %s", resourceList(ids), strings.Join(slices.Compact(reasons), "; "))
 }

@@ -42,7 +42,7 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	for _, n := range lists.Filter(nodes, (*view.Node).IsRead) { // park refuses the others
 		left := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return !Runs(n.Facts) })
 		if on.Facts.Pacemaker.Member(n.Conf.ID).Unclean || len(left) > 0 {
-			ps.AddWith(problem.CodeFence, n.Name,
+			ps.Add(problem.CodeFence, n.Name,
 				howto.Step("Start the cluster services on the node first", howto.Tool("start", "--wait", n.Name)),
 				"Pacemaker did not shut down cleanly, so resources may still be running on this node")
 		}

@@ -97,7 +97,7 @@ func warnOfRollback(ps *problem.Problems, v *view.View, p *node.Plan) {
 	stopsEverywhere := len(lists.Without(running, nodesWith(view.StepActs(p), op.StopsPacemaker))) == 0
 	startsOnlyInRollback := len(nodesWith(view.UndoActs(p), op.StartsPacemaker)) > 0 && len(nodesWith(view.StepActs(p), op.StartsPacemaker)) == 0
 	if len(away) > 0 && stopsEverywhere && startsOnlyInRollback {
-		ps.WarnWith(problem.CodeFence, "", howto.Step("Do not interrupt the command"),
+		ps.Warn(problem.CodeFence, "", howto.Step("Do not interrupt the command"),
 			"if this command fails or is interrupted, its rollback starts Pacemaker again, which then fences %s (startup-fencing)",
 			problem.AndList(away))
 	}

@@ -23,43 +23,44 @@ func NameOf(v *view.View, n *view.Node) string {
 func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte, from, to string) crm.Renaming {
 	for _, other := range Contact(v).Facts.Pacemaker.Nodes {
 		if other.Name != NameOf(v, n) && (strings.EqualFold(other.Name, to) || strings.EqualFold(other.Name, from)) {
-			ps.AddWith(problem.CodeBadName, "", howToForget(Contact(v), other), "Pacemaker already has another node named %s", other.Name)
+			ps.Add(problem.CodeBadName, "", howToForget(Contact(v), other), "Pacemaker already has another node named %s", other.Name)
 		}
 	}
 	if strings.EqualFold(from, to) {
 		if from != to {
-			ps.Add(problem.CodeBadName, "", "Rename the node in two steps, using a temporary name.",
+			ps.Add(problem.CodeBadName, "", howto.Step("Rename the node in two steps, using a temporary name"),
 				"%s and %s differ only in case, and Pacemaker node names are case-insensitive", from, to)
 		}
 		return crm.Renaming{}
 	}
 	r, err := crm.Rename(cib, from, to)
 	if err != nil {
-		ps.AddWith(problem.CodePacemaker, "", howto.Step("To inspect the CIB, run this on any node", howto.OnAny("cibadmin --query")),
+		ps.Add(problem.CodePacemaker, "", howto.Step("To inspect the CIB, run this on any node", howto.OnAny("cibadmin --query")),
 			"%v", err)
 	}
 	for _, id := range r.Unmapped {
-		ps.AddWith(problem.CodeCannotFence, "",
+		ps.Add(problem.CodeCannotFence, "",
 			howto.Step("First map each node to its plug by running this on any node",
 				howto.OnAny("pcs stonith update "+id+" pcmk_host_map='NODE:PLUG;...'")),
 			"fence device %s looks up plugs by node name and would not find %s", id, to)
 	}
 	if len(r.Claiming) > 0 && NameOf(v, n) != to {
-		ps.AddWith(problem.CodeCannotFence, "",
+		ps.Add(problem.CodeCannotFence, "",
 			howto.Join(howto.If("If "+to+" refers to a machine that was removed, delete the entry from pcmk_host_list and pcmk_host_map"),
 				howto.Or("Otherwise, change the entry to "+from)),
 			"the following fence devices already list %s and could power off the wrong machine: %s", to, problem.AndList(r.Claiming))
 	}
 	if len(r.Devices) > 0 {
-		ps.Warn(problem.CodeResource, "", "", "Pacemaker will restart the following fence devices to apply the new name: %s",
+		ps.Warn(problem.CodeResource, "", howto.None, "Pacemaker will restart the following fence devices to apply the new name: %s",
 			problem.AndList(r.Devices))
 	}
 	if len(r.Unfencing) > 0 {
-		ps.Warn(problem.CodeResource, "", "", "updating %s will cause Pacemaker to unfence all nodes, which may restart their resources",
+		ps.Warn(problem.CodeResource, "", howto.None,
+			"updating %s will cause Pacemaker to unfence all nodes, which may restart their resources",
 			problem.AndList(r.Unfencing))
 	}
 	for _, id := range r.Bans {
-		ps.WarnWith(problem.CodeLeftMove, "",
+		ps.Warn(problem.CodeLeftMove, "",
 			howto.If("When the ban is no longer needed, delete it by running this on any node", howto.OnAny("pcs constraint delete "+id)),
 			"constraint %s will keep the old node name in its id, so crm_resource --clear --node %s will not find it", id, to)
 	}

@@ -80,7 +80,7 @@ func (all SavedHandover) Decide(ps *problem.Problems, machines []*node.Facts) Ha
 		maps.Copy(files, h.Decide(ps, view.NewJoining(before, []*node.Facts{f})))
 		for _, disk := range node.ParseSBDSettings(string(files[f.Node].sbd)).Disks {
 			if header, exists := h.newNodes[f.Node].found[question{"disk", disk}]; exists && !strings.HasPrefix(header, sbdMagic) {
-				ps.AddWith(problem.CodeFence, f.Node,
+				ps.Add(problem.CodeFence, f.Node,
 					howto.If("If this is the correct disk and it contains no data, initialize it by running this on the node",
 						howto.Shell(ssh.Quote("sbd", "-d", disk, "create"))),
 					"%s has no sbd header, so corosync would fail to start", disk)
@@ -104,7 +104,7 @@ func (all SavedHandover) HasDisklessSBD() bool {
 func RestoreSteps(p *node.Plan, a *backupfile.Archive, j *view.Joining, members []node.Member) []node.Step {
 	for _, f := range j.Facts {
 		if !f.Units[Unit].Loaded {
-			p.Notes.AddWith(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit),
+			p.Notes.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, Unit),
 				"Pacemaker is not installed, but the backed-up cluster used it")
 		}
 	}
@@ -142,13 +142,13 @@ func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []strin
 	for _, dir := range []string{"/etc/booth/", "/etc/systemd/system/sbd.service.d/", "/var/lib/pacemaker/lrm/secrets/"} {
 		if i := slices.IndexFunc(a.Nodes, func(n backupfile.Node) bool { return len(a.Below(n.Dir()+dir[1:])) > 0 }); i >= 0 {
 			ps.Warn(problem.CodeAfterRestore, "",
-				"Extract "+a.Nodes[i].Dir()+dir[1:]+" from the backup using age and tar, then copy it to the nodes.",
+				howto.Say("Extract "+a.Nodes[i].Dir()+dir[1:]+" from the backup using age and tar, then copy it to the nodes."),
 				"%s is in the backup but is not restored automatically", dir)
 		}
 	}
 	warnOfServiceSettings(ps, a)
 	if slices.Contains(a.Packages, "pcs") {
-		ps.WarnWith(problem.CodeAfterRestore, "",
+		ps.Warn(problem.CodeAfterRestore, "",
 			howto.Join(
 				howto.Step("Set the hacluster password and start pcsd on each node",
 					howto.Manual("passwd hacluster && systemctl enable --now pcsd")),
@@ -156,7 +156,7 @@ func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []strin
 					howto.Manual(ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...)))),
 			"pcs is not yet authenticated to the new nodes")
 	}
-	ps.WarnWith(problem.CodeAfterRestore, "",
+	ps.Warn(problem.CodeAfterRestore, "",
 		howto.Join(howto.Step("Restore the application data, and check that the fence devices point to the new machines"),
 			howto.Step("Then, on any node, clear the failures and turn off maintenance mode",
 				howto.OnAny("crm_resource --cleanup && crm_attribute --name maintenance-mode --delete"))),
@@ -172,7 +172,7 @@ func warnOfServiceSettings(ps *problem.Problems, a *backupfile.Archive) {
 		hasSettings := func(n backupfile.Node) bool { return variableWithValue.Match(a.Files[n.Dir()+"etc/"+path]) }
 		if i := slices.IndexFunc(a.Nodes, hasSettings); i >= 0 {
 			ps.Warn(problem.CodeAfterRestore, "",
-				"Extract "+a.Nodes[i].Dir()+"etc/"+path+" from the backup using age and tar, then copy the settings you need.",
+				howto.Say("Extract "+a.Nodes[i].Dir()+"etc/"+path+" from the backup using age and tar, then copy the settings you need."),
 				"/etc/%s is in the backup but is not restored automatically", path)
 		}
 	}

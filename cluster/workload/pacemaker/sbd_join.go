@@ -62,14 +62,14 @@ func (h Handover) decideSBD(ps *problem.Problems, members *view.View, f *node.Fa
 			g.sbdBoot = op.KindDisableUnit
 		}
 		if idle := activeMembersWith(members, usesSBD); len(idle) > 0 {
-			ps.WarnWith(problem.CodeLeftToDo, f.Node,
+			ps.Warn(problem.CodeLeftToDo, f.Node,
 				howto.Join(howto.If("If you intend to use sbd, configure it on this node as well"),
 					howto.Or("Otherwise, disable sbd on "+problem.NamesOrCount(idle), howto.OnEach(idle, "systemctl disable sbd")...)),
 				"skipping sbd setup because no member is running sbd; however, sbd is enabled on %s and will start when corosync restarts",
 				problem.NamesOrCount(idle))
 		}
 	case !sbd.Loaded:
-		ps.AddWith(problem.CodeNotInstalled, f.Node, howToInstall(f, "sbd"),
+		ps.Add(problem.CodeNotInstalled, f.Node, howToInstall(f, "sbd"),
 			"sbd is not installed, but the cluster uses it; %s", withoutSBD)
 	case model != nil:
 		own := h.newNodes[f.Node]
@@ -89,7 +89,7 @@ const withoutSBD = "without sbd, Pacemaker would either shut down or be unable t
 // CheckHasSBD refuses a node that would join without sbd, if the members run it.
 func CheckHasSBD(ps *problem.Problems, members *view.View, f *node.Facts) {
 	if MembersRunSBD(members) && !f.Units["sbd"].Enabled {
-		ps.AddWith(problem.CodeFence, f.Node,
+		ps.Add(problem.CodeFence, f.Node,
 			howto.Step("Configure sbd on the node to match the existing members, then enable it", howto.Shell("systemctl enable sbd")),
 			"sbd is not enabled, but the cluster uses it; %s", withoutSBD)
 	}
@@ -167,7 +167,7 @@ func (i inventory) hasDiskOf(model inventory, path string) bool {
 func checkSBDDevices(ps *problem.Problems, model, own inventory, g *nodeFiles) {
 	s, name := node.ParseSBDSettings(string(g.sbd)), own.facts.Node
 	if !own.has(question{"watchdog", s.Watchdog}) {
-		ps.AddWith(problem.CodeFence, name,
+		ps.Add(problem.CodeFence, name,
 			howto.Join(howto.Step("Load the watchdog driver on the node, and add it to /etc/modules-load.d so that it loads at boot"),
 				howto.If("If the device has a different name on this node, set SBD_WATCHDOG_DEV in "+g.sbdPath)),
 			"the cluster uses sbd, but watchdog device %s does not exist, so fencing this node would fail", s.Watchdog)
@@ -180,7 +180,7 @@ func checkSBDDevices(ps *problem.Problems, model, own inventory, g *nodeFiles) {
 		if !own.hasDiskOf(model, disk) {
 			remedy := howto.Join(howto.Step("Attach the shared disk to the node"),
 				howto.If("If the disk has a different path on this node, set SBD_DEVICE in "+g.sbdPath))
-			ps.AddWith(problem.CodeFence, name, remedy, format, disk)
+			ps.Add(problem.CodeFence, name, remedy, format, disk)
 		}
 	}
 }

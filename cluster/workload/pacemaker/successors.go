@@ -165,7 +165,7 @@ func findLostRoles(ctx context.Context, v *view.View, members []*view.Node, node
 
 func (e Examination) diagnoseSuccessors(ps *problem.Problems) {
 	for _, s := range e.lostRoles {
-		ps.WarnWith(problem.CodeNoSuccessor, "", s.Remedy,
+		ps.Warn(problem.CodeNoSuccessor, "", s.Remedy,
 			"%s is promoted on %s, and no other node could take over: %s", s.Resource, problem.AndList(s.From), s.Reason)
 	}
 }

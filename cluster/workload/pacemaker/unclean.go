@@ -91,7 +91,7 @@ const PowerOffNow = "systemctl poweroff --force"
 // shutdown after all fencing, so the stop would either hang, or end with both sides down.
 func CheckStopInSplitBrain(ps *problem.Problems, v *view.View, n *view.Node) {
 	if targets := FencingTargets(v, n); len(targets) > 0 && isDC(n) {
-		ps.AddWith(problem.CodeFence, n.Name, howto.Step("Power off the node instead", view.CommandOnNode(n, PowerOffNow)),
+		ps.Add(problem.CodeFence, n.Name, howto.Step("Power off the node instead", view.CommandOnNode(n, PowerOffNow)),
 			"Pacemaker will not shut down until it has fenced %s", problem.AndList(targets))
 	}
 }
@@ -132,18 +132,18 @@ func (f dueFencing) refuse(ps *problem.Problems, name, precaution string) {
 	switch f.stage {
 	case fencingNotDue:
 	case fencingPending:
-		ps.AddWith(problem.CodeFenced, name,
+		ps.Add(problem.CodeFenced, name,
 			howto.Step("Try again when the fencing has finished and the node has booted. To check on the fencing, run",
 				f.command("--history")),
 			"Pacemaker is fencing this node, which would interrupt it while it joins the cluster")
 	case fencingDue:
-		ps.AddWith(problem.CodeFenced, name, fenceOrConfirm("Wait for Pacemaker to fence the node, or fence it now"),
+		ps.Add(problem.CodeFenced, name, fenceOrConfirm("Wait for Pacemaker to fence the node, or fence it now"),
 			"the node is unclean, so Pacemaker would fence it while it joins the cluster")
 	case fencingFailed:
-		ps.AddWith(problem.CodeFenced, name, fenceOrConfirm("Fix the fence device, and fence the node"),
+		ps.Add(problem.CodeFenced, name, fenceOrConfirm("Fix the fence device, and fence the node"),
 			"the node is unclean and fencing has failed; Pacemaker could try again while the node joins the cluster")
 	case fencingAwaitsQuorum:
-		ps.AddWith(problem.CodeFenced, name, howto.Join(f.howToConfirm("First, "+precaution), howto.Step("Then try again")),
+		ps.Add(problem.CodeFenced, name, howto.Join(f.howToConfirm("First, "+precaution), howto.Step("Then try again")),
 			"the node is unclean, so Pacemaker could fence it as soon as the cluster has quorum")
 	}
 }
@@ -161,7 +161,7 @@ func WarnOfRivalFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 	mayFence := func(o *view.Node) bool { return Runs(o.Facts) && o.Facts.Fencing != node.FencingOff }
 	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
 		if !p.Has(n) && slices.ContainsFunc(p.Seen, mayFence) {
-			ps.Warn(problem.CodeFence, n.Name, "To be safe, keep the node powered off until the network is repaired.",
+			ps.Warn(problem.CodeFence, n.Name, howto.Step("To be safe, keep the node powered off until the network is repaired"),
 				"Pacemaker on %s may still fence this node, which could then boot into a split brain again", text.PlusList(v.NamesIn(p)))
 		}
 	}

@@ -52,7 +52,7 @@ func RunsUnderOtherName(n *view.Node) bool {
 // CheckCanJoin refuses to wait for a Pacemaker that runs under another name. It can neither join nor stop cleanly.
 func CheckCanJoin(ps *problem.Problems, n *view.Node) {
 	if RunsUnderOtherName(n) {
-		ps.AddWith(problem.CodePacemaker, n.Name, howto.Step("To see the repair, run", howto.Tool("doctor")),
+		ps.Add(problem.CodePacemaker, n.Name, howto.Step("To see the repair, run", howto.Tool("doctor")),
 			"Pacemaker can neither join nor stop, because it was started under another node name")
 	}
 }

@@ -30,10 +30,10 @@ func PlanAddresses(
 		switch moved, isMoved := moves[listed]; {
 		case !isMoved && moves[running].IsValid():
 			ps.Add(problem.CodePmxcfs, n.Name,
-				fmt.Sprintf("Edit %s on the node so that the first entry for %s is %q.", hosts.Path, name, running.String()+" "+name),
+				howto.Say(fmt.Sprintf("Edit %s on the node so that the first entry for %s is %q.", hosts.Path, name, running.String()+" "+name)),
 				"Proxmox VE uses address %s, but %s does not map %s to that address", running, hosts.Path, name)
 		case isMoved && !view.IsActive(&n):
-			ps.AddWith(problem.CodeNoRunning, n.Name, howto.Step("Start the node first", howto.Tool("start", n.Name)),
+			ps.Add(problem.CodeNoRunning, n.Name, howto.Step("Start the node first", howto.Tool("start", n.Name)),
 				"corosync is not running, and Proxmox VE requires quorum to issue a new certificate")
 		case isMoved:
 			CheckHAStop(v, ps, &n)

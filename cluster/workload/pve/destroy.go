@@ -20,12 +20,12 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 		}
 		guests = append(guests, requestedOn(n.Facts.PVE, n.Name)...)
 		if ha.ignoresGuestsOf(n.Name) && n.Facts.Units[LrmUnit].Running() {
-			ps.AddWith(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
+			ps.Add(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
 				"pve-ha-lrm cannot be stopped because HA is disarmed and has not frozen the guests on this node")
 		}
 	}
 	if len(guests) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", "Set onboot for the guests that should start when their node boots.",
+		ps.Warn(problem.CodeUnmanaged, "", howto.Step("Set onboot for the guests that should start when their node boots"),
 			"HA will be disabled; these guests will stay on their nodes without HA protection: %s", problem.AndList(guests))
 	}
 }

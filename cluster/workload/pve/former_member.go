@@ -83,10 +83,10 @@ func (d Databases) CheckFormerMembers(ps *problem.Problems, j *view.Joining) {
 			continue
 		}
 		if err := d.unread[f.Node]; err != nil {
-			ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 is installed and that /run has free space.",
+			ps.Add(problem.CodeGuests, f.Node, howto.Step("Check that sqlite3 is installed and that /run has free space"),
 				"cannot compare the node's guests with the cluster's copies: %v", err)
 		} else if changed := findDivergence(d.own[f.Node], d.cluster, f.Hostname); len(changed.Guests) > 0 {
-			ps.AddWith(problem.CodeGuests, f.Node, changed.howToRejoin(j.Members, f),
+			ps.Add(problem.CodeGuests, f.Node, changed.howToRejoin(j.Members, f),
 				"joining would replace the configuration, firewall rules or storage of %s with the cluster's differing copy",
 				problem.AndList(changed.Guests))
 		}

@@ -40,8 +40,8 @@ func TestAPlainJoinDoesNotChangeTheGuestsOfAFormerMember(t *testing.T) {
 			if ps.Errors().HasCode(problem.CodeGuests, "n2") != tt.isRefused {
 				t.Fatalf("got %v", ps)
 			}
-			if tt.outdated != "" && !strings.Contains(ps[0].HowTo().Lines()[0], "/etc/pve/"+tt.outdated+" /root/") {
-				t.Errorf("commands: %q", ps[0].HowTo().Lines())
+			if tt.outdated != "" && !strings.Contains(ps[0].Remedy.Lines()[0], "/etc/pve/"+tt.outdated+" /root/") {
+				t.Errorf("commands: %q", ps[0].Remedy.Lines())
 			}
 			if changed := compareDatabase(replica{files: own}, replica{files: cluster}, "n2", nil).changed; slices.Contains(changed.Guests, "vm:100") != tt.isRefused {
 				t.Errorf("doctor finds %+v", changed)

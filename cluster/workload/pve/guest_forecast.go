@@ -148,7 +148,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 	}
 	likely := p.roomiest(fit)
 	if p.free[likely] -= g.Needs; p.free[likely] < 0 {
-		p.Uncertainties.Add(problem.CodeHAGuest, from, "Free up memory on the other nodes first; HA does not check available memory.",
+		p.Uncertainties.Add(problem.CodeHAGuest, from, howto.Step("Free up memory on the other nodes first; HA does not check available memory"),
 			"HA will migrate %s even though no other node has the required %d MiB of free memory", g.ID, g.Needs)
 	}
 	return fate
@@ -307,13 +307,13 @@ func (s *Site) CheckTasks(nodes []string) (tasks, locks problem.Problems) {
 		}
 		for _, t := range h.Tasks {
 			if goesDown || slices.Contains(nodes, t.Target) || t.Target == "" && strings.Contains(t.Kind, "migrate") {
-				tasks.Add(problem.CodeGuests, name, "Wait for the task to finish.",
+				tasks.Add(problem.CodeGuests, name, howto.Step("Wait for the task to finish"),
 					"task %s is still running", strings.TrimSpace(t.Kind+" "+t.Number))
 			}
 		}
 		for _, g := range h.Guests {
 			if goesDown && g.Lock != "" && len(h.Tasks) == 0 && !s.isArriving(g) {
-				locks.AddWith(problem.CodeGuests, name,
+				locks.Add(problem.CodeGuests, name,
 					howto.If("If no task is using the guest, unlock it", view.CommandOnNode(s.v.Node(name), howToUnlock(g))),
 					"%s is locked (%s) and cannot be migrated or shut down", g.ID, g.Lock)
 			}

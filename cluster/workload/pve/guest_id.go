@@ -69,7 +69,7 @@ func (p *idPool) takeFree() string {
 // checkAllApplied refuses an OLD=NEW that no guest needs, because it may be a typing error.
 func (p *idPool) checkAllApplied(ps *problem.Problems) {
 	for _, old := range lists.Without(slices.Sorted(maps.Keys(p.request.NewIDs)), p.applied) {
-		ps.Add(problem.CodeGuestID, "", "Omit this value.",
+		ps.Add(problem.CodeGuestID, "", howto.Step("Omit this value"),
 			"--guest-id %s=%s: no joining machine has a guest %[1]s whose ID is taken", old, p.request.NewIDs[old])
 	}
 }
@@ -170,7 +170,7 @@ func (t *transfer) howToFreeID(g guestFile, free string, isPossible bool) howto.
 
 func (t *transfer) announceIDChange(g guestFile, newID string) {
 	warn := func(remedy howto.Remedy, format string, args ...any) {
-		t.ps.WarnWith(problem.CodeGuestID, t.machine.Node, remedy, format, args...)
+		t.ps.Warn(problem.CodeGuestID, t.machine.Node, remedy, format, args...)
 	}
 
 	how := "will get the ID " + newID

@@ -35,7 +35,7 @@ func (t *transfer) checkIDChange(g guestFile, newID string) bool {
 }
 
 func (t *transfer) refuseChange(g guestFile, remedy howto.Remedy, format string, args ...any) {
-	t.ps.AddWith(problem.CodeGuestID, t.machine.Node, remedy, "cannot change the ID of %s: %s", g.id, fmt.Sprintf(format, args...))
+	t.ps.Add(problem.CodeGuestID, t.machine.Node, remedy, "cannot change the ID of %s: %s", g.id, fmt.Sprintf(format, args...))
 }
 
 // ownVolumes returns the volumes of a guest and its snapshots that are named after it. Others keep their names.

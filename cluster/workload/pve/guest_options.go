@@ -38,7 +38,8 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 		return nil
 	}
 	if s == nil {
-		refusals.Add(problem.CodeBadOption, "", "Omit --to and --shutdown.", "--to and --shutdown are only supported on Proxmox VE")
+		refusals.Add(problem.CodeBadOption, "", howto.Step("Omit --to and --shutdown"),
+			"--to and --shutdown are only supported on Proxmox VE")
 		return refusals
 	}
 	for _, name := range stop.To {
@@ -48,13 +49,14 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 	}
 	for _, word := range stop.Shutdown {
 		if !s.hasGuestNamed(word) {
-			refusals.Add(problem.CodeBadOption, "", "Specify a guest ID or tag:NAME.", "--shutdown %q does not match any guest", word)
+			refusals.Add(problem.CodeBadOption, "", howto.Step("Specify a guest ID or tag:NAME"),
+				"--shutdown %q does not match any guest", word)
 		}
 	}
 	for _, name := range stop.Nodes {
 		for _, g := range s.Inventory[name].runningConfigs() {
 			if s.HA.findGuest(g.ID) >= 0 && slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
-				refusals.AddWith(problem.CodeHAGuest, name,
+				refusals.Add(problem.CodeHAGuest, name,
 					howto.Step("On the node, stop the guest through HA first", howto.Shell("ha-manager set "+g.ID+" --state stopped")),
 					"--shutdown matches %s, but the guest is managed by HA and would be migrated instead", g.ID)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // stoppedAmong returns the guests that do not run, by ID.
@@ -34,7 +35,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 		g := asOffline(c, from)
 		target, reason := p.chooseOfflineTarget(g, from, targets)
 		if target == "" {
-			p.Uncertainties.Warn(problem.CodeGuests, from, "", "stopped guest %s will stay on the node: %s", c.ID, reason)
+			p.Uncertainties.Warn(problem.CodeGuests, from, howto.None, "stopped guest %s will stay on the node: %s", c.ID, reason)
 			continue
 		}
 		fate := p.moving(g, from)
@@ -42,7 +43,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 		p.Guests = append(p.Guests, fate)
 	}
 	if len(left) > 0 {
-		p.Uncertainties.Warn(problem.CodeGuests, from, "Use --stopped to migrate these guests as well.",
+		p.Uncertainties.Warn(problem.CodeGuests, from, howto.Step("Use --stopped to migrate these guests as well"),
 			"these stopped guests and templates will stay on the node and be unavailable while it is down: %s", problem.AndList(left))
 	}
 }

@@ -28,7 +28,7 @@ func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 	lrm := f.Units[LrmUnit]
 	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || f.PVE.LRM == lrmMaintenance && !f.PVE.Watchdog)
 	if (lrm.Running() || lrm.Stopping()) && !isReleased {
-		ps.AddWith(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
+		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
 	}
 }
 
@@ -51,12 +51,12 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 	switch {
 	case !needsMaster:
 	case !p.Writable && view.IsActive(n) && f.SeenState().Quorate && hasMaster:
-		ps.AddWith(problem.CodeFence, n.Name, howto.Join(
+		ps.Add(problem.CodeFence, n.Name, howto.Join(
 			howto.Step("Wait a few seconds and try again"),
 			howto.If("If the problem persists, restart pmxcfs on the node", howto.Shell("systemctl restart pve-cluster"))),
 			"pve-ha-lrm cannot release the watchdog because /etc/pve is read-only: pmxcfs has not yet detected that corosync has quorum")
 	case !p.Writable || !v.IsQuorate() || !hasMaster:
-		ps.Add(problem.CodeFence, n.Name, "Restore quorum, and make sure that pve-ha-crm is running on at least one node.",
+		ps.Add(problem.CodeFence, n.Name, howto.Step("Restore quorum, and make sure that pve-ha-crm is running on at least one node"),
 			"pve-ha-lrm cannot release the watchdog unless the cluster has quorum and pve-ha-crm is running to freeze the guests")
 	}
 }
@@ -70,28 +70,28 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 		ps.Report(false, stuckLRM(problem.Error, problem.CodeFence, n, ha))
 	case !f.Units[LrmUnit].Running():
 		if crm := f.Units[CrmUnit]; p.Watchdog && !crm.Running() && !crm.Stopping() {
-			ps.AddWith(problem.CodeFence, n.Name,
+			ps.Add(problem.CodeFence, n.Name,
 				howto.Step("On the node, find out which process holds the watchdog", howto.Shell("journalctl -u watchdog-mux")),
 				"a process other than HA holds the watchdog (/run/watchdog-mux.active), so the node would be reset")
 		}
 	case ha.Err != nil:
-		ps.AddWith(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
+		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
 			"pve-ha-lrm is running, but the HA status is unknown: %v", ha.Err)
 	case p.LRM == "" && p.Homes != nil && !p.Watchdog && len(ha.activeOn(n.Name)) == 0:
 		return true // the node has just joined; the idle pve-ha-lrm writes its first lrm_status after a few seconds of quorum
 	case p.LRM == "":
-		ps.AddWith(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
+		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
 			"pve-ha-lrm is running, but its state is unknown; the watchdog may reset the node")
 	case p.LRM == lrmLost:
-		ps.Add(problem.CodeFence, n.Name, "Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status).",
+		ps.Add(problem.CodeFence, n.Name, howto.Step("Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status)"),
 			"pve-ha-lrm has lost its lock; the watchdog is about to reset the node")
 	case ha.ignoresGuestsOf(n.Name) && !ha.IsChanging:
 	case len(pinned) > 0:
-		ps.AddWith(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
+		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
 			"pve-ha-lrm cannot stop in maintenance mode until all guests have left the node, and HA has found no target node for %s",
 			problem.AndList(GuestIDs(pinned)))
 	case p.LRM != lrmIdle && !isOnCourse(p):
-		ps.Add(problem.CodeFence, n.Name, "Wait for the state change to finish (see ha-manager status).",
+		ps.Add(problem.CodeFence, n.Name, howto.Step("Wait for the state change to finish (see ha-manager status)"),
 			"pve-ha-lrm is in transition (state: %s, mode: %s)", p.LRM, p.LRMMode)
 	default:
 		return true
@@ -122,7 +122,7 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	for _, name := range nodesWithHA(j) {
 		n := j.All.Node(name)
 		if checkLRMCanStop(ps, n, haOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
-			ps.AddWith(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", howto.Shell("systemctl start pve-ha-crm")),
+			ps.Add(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", howto.Shell("systemctl start pve-ha-crm")),
 				"pve-ha-lrm cannot release the watchdog unless pve-ha-crm is running to freeze the guests")
 		}
 	}
@@ -131,7 +131,7 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	}
 	for _, f := range j.Facts {
 		if lrm := f.Units[LrmUnit]; f.PVE != nil && lrm.Loaded && !lrm.Enabled && !lrm.Masked {
-			ps.WarnWith(problem.CodeHAOff, f.Node,
+			ps.Warn(problem.CodeHAOff, f.Node,
 				howto.Join(
 					howto.Step("Make sure that /etc/pve/ha/resources.cfg does not list any guests from a previous cluster"),
 					howto.Step("Then enable HA on the node", howto.Shell(enableHA))),
@@ -168,7 +168,7 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 		}
 	}
 	if p.Homes == nil {
-		ps.AddWith(problem.CodeFence, n.Name,
+		ps.Add(problem.CodeFence, n.Name,
 			howto.Step("On the node, find out why pmxcfs is unavailable, and fix that first", howto.Shell("systemctl status pve-cluster")),
 			"cannot read /etc/pve to check whether the node has HA guests")
 		return
@@ -176,7 +176,7 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 	ha := haOf(p)
 	for _, g := range ha.Moving(n.Name) {
 		if g.Target == n.Name {
-			ps.AddWith(problem.CodeFence, n.Name,
+			ps.Add(problem.CodeFence, n.Name,
 				howto.Join(
 					howto.Step("Wait for the migration to finish"),
 					howto.Step("On any cluster node, migrate the guest to another node", howto.OnAny("ha-manager migrate "+g.ID+" NODE"))),
@@ -197,7 +197,7 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 		case ha.isLeaving(ha.Guests[i]) && n.Facts.Units[LrmUnit].Running() && view.IsActive(n):
 			continue
 		}
-		ps.AddWith(problem.CodeFence, n.Name, remedy, "HA guest %s is still on this node", id)
+		ps.Add(problem.CodeFence, n.Name, remedy, "HA guest %s is still on this node", id)
 	}
 }
 
@@ -228,7 +228,7 @@ func requestedState(p *node.PVE, id string) string {
 func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := howto.Tool(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
-		ps.WarnWith(problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
+		ps.Warn(problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
 			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
 	}
 	on := haContact(v)
@@ -240,7 +240,7 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 	for _, name := range nodes {
 		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
 		if ids := slices.DeleteFunc(requestedOn(p, name), isOff); len(ids) > 0 {
-			ps.WarnWith(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
+			ps.Warn(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
 				"HA is disarmed and has not frozen %s; if you arm HA while corosync is stopped on this node, "+
 					"HA will start a second copy of each guest on another node",
 				problem.AndList(ids))
@@ -256,15 +256,16 @@ func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string)
 	isAlone := ha.Nodes[name].State != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(ha.Nodes)), canTakeOver)
 	switch pinned, active := GuestIDs(ha.Pinned(name)), GuestIDs(ha.activeOn(name)); {
 	case ha.Err != nil:
-		ps.Add(problem.CodeHAGuest, name, seeHAStatus, "cannot determine the HA status: %v", ha.Err)
+		ps.Add(problem.CodeHAGuest, name, howto.Say(seeHAStatus), "cannot determine the HA status: %v", ha.Err)
 	case ha.Disarm != "" && len(ha.Guests) > 0:
-		ps.AddWith(problem.CodeHADisarmed, name, howToArmFirst(),
+		ps.Add(problem.CodeHADisarmed, name, howToArmFirst(),
 			"HA is disarmed and will not migrate any guests")
 	case len(pinned) > 0:
-		ps.Add(problem.CodeHAGuest, name, "Shut down the affected guests, or change their HA rules.", "HA cannot move %s to another node",
+		ps.Add(problem.CodeHAGuest, name, howto.Step("Shut down the affected guests, or change their HA rules"),
+			"HA cannot move %s to another node",
 			problem.AndList(pinned))
 	case isAlone && len(active) > 0:
-		ps.Add(problem.CodeHAGuest, name, "First bring another node back into service (see ha-manager status).",
+		ps.Add(problem.CodeHAGuest, name, howto.Step("First bring another node back into service (see ha-manager status)"),
 			"HA cannot move %s: all other nodes are offline or in maintenance mode", problem.AndList(active))
 	}
 }
@@ -274,7 +275,7 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
 	on := haContact(v)
 	for _, id := range guests {
 		if on != nil && slices.Contains([]string{"stopped", "disabled"}, requestedState(on.Facts.PVE, id)) {
-			ps.WarnWith(problem.CodeHAGuest, "",
+			ps.Warn(problem.CodeHAGuest, "",
 				howto.If("To start it again, run", view.CommandOnNode(on, ssh.Quote("ha-manager", "set", id, "--state", "started"))),
 				"%s was stopped during the operation, and HA will not start it again", id)
 		}
@@ -293,9 +294,9 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
 	})
 	switch {
 	case ha.Err != nil:
-		ps.AddWith(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
+		ps.Add(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
 	case len(down) > 0:
-		ps.AddWith(problem.CodeHAGuest, "", howto.Step("To find the cause, run", howto.Tool("doctor")),
+		ps.Add(problem.CodeHAGuest, "", howto.Step("To find the cause, run", howto.Tool("doctor")),
 			"some HA guests are no longer running: %s", problem.AndList(GuestIDs(down)))
 	}
 }

@@ -17,7 +17,7 @@ func HAResets(ps *problem.Problems, f *node.Facts, name string) {
 	if p := f.PVE; p == nil || !p.Watchdog || f.SeenState().Quorate || !runs(LrmUnit) && !runs(CrmUnit) {
 		return
 	}
-	ps.WarnWith(problem.CodeWatchdog, name, howto.Join(
+	ps.Warn(problem.CodeWatchdog, name, howto.Join(
 		howto.Step("Restore quorum before the watchdog expires"),
 		howto.Step("After a reset, the node's HA guests are restarted elsewhere only if the other nodes have quorum")),
 		"the HA watchdog is armed and will reset the node and all its guests after one minute without quorum")
@@ -42,10 +42,10 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 		return
 	}
 	if ha.Err != nil {
-		ps.WarnWith(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
+		ps.Warn(problem.CodeHAGuest, "", howToCheckHA(on), "cannot determine the HA status: %v", ha.Err)
 	}
 	if ha.Disarm != "" {
-		ps.WarnWith(problem.CodeHADisarmed, "",
+		ps.Warn(problem.CodeHADisarmed, "",
 			howto.If("Once all nodes have rejoined the cluster, arm HA", view.CommandOnNode(on, "ha-manager crm-command arm-ha")),
 			"HA is disarmed (%s) and will not fence nodes or recover guests", ha.Disarm)
 	}
@@ -60,11 +60,11 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 	for _, g := range ha.Guests {
 		switch {
 		case g.State == "error":
-			ps.WarnWith(problem.CodeHAGuest, g.Node,
+			ps.Warn(problem.CodeHAGuest, g.Node,
 				howto.Step("Fix the cause, then clear the error state", view.CommandOnNode(on, howToReset(on.Facts.PVE, g.ID, "disabled"))),
 				"HA guest %s is in the error state, and HA has stopped trying to recover it", g.ID)
 		case g.IsFrozen() && v.FindByName(g.Node) < 0 && v.FindParked(g.Node) == nil:
-			ps.WarnWith(problem.CodeHAGuest, "", howToAdopt(g, on),
+			ps.Warn(problem.CodeHAGuest, "", howToAdopt(g, on),
 				"HA guest %s is frozen on %s, which has left the cluster; HA will never recover the guest", g.ID, g.Node)
 		}
 	}
@@ -92,7 +92,7 @@ func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha HAState) {
 		*ps = append(*ps, stuckLRM(problem.Warning, problem.CodeHAGuest, n, ha))
 	case lrm.Loaded && !lrm.Running() && !startsAtBoot(v, LrmUnit):
 		if ids := requestedOn(n.Facts.PVE, n.Name); len(ids) > 0 {
-			ps.WarnWith(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, enableHA)),
+			ps.Warn(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, enableHA)),
 				"HA is disabled and is not protecting %s", problem.AndList(ids))
 		}
 	}
@@ -113,7 +113,7 @@ func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha HAS
 		remedy = howto.If(fmt.Sprintf("If the migration of %s does not start, cancel it (the guest keeps running)", moving[0].ID),
 			view.CommandOnNode(n, howToReset(n.Facts.PVE, moving[0].ID, "ignored")))
 	}
-	return problem.NewWith(severity, code, n.Name, remedy, "%s", message)
+	return problem.New(severity, code, n.Name, remedy, "%s", message)
 }
 
 // howToReset returns the commands that make the master forget the state of a guest. It has a round every ten seconds.
@@ -146,14 +146,14 @@ func FindHAPauses(v *view.View) problem.Problems {
 			continue
 		}
 		if f := v.Node(name).Facts; ha.Nodes[name].WantsMaintenance && (f == nil || !f.IsDrainedByHand) {
-			ps.WarnWith(problem.CodeHAMaintenance, name,
+			ps.Warn(problem.CodeHAMaintenance, name,
 				howto.If("When you have finished, disable maintenance mode", howToEndMaintenance(on, name)),
 				"the node is in HA maintenance mode (%s) and will not take over any guests", ha.DescribeDrain(name))
 		}
 		f := v.Node(name).Facts
 		frozen := guestsWhere(ha.GuestsOn(name), Guest.IsFrozen)
 		if isThawing := f != nil && f.Units[LrmUnit].Running(); len(frozen) > 0 && ha.Disarm == "" && !isThawing {
-			ps.WarnWith(problem.CodeHAGuest, name, howto.Step("Start HA on the node", howto.Tool("start", name)),
+			ps.Warn(problem.CodeHAGuest, name, howto.Step("Start HA on the node", howto.Tool("start", name)),
 				"HA has frozen %s; failover is not possible until HA is running on this node again", problem.AndList(GuestIDs(frozen)))
 		}
 	}

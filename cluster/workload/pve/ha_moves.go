@@ -36,7 +36,7 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Probl
 		for _, job := range s.jobsOf(g.ID) {
 			risks = append(risks, job.unread...)
 			if fault := s.findJobFault(job, g.From); fault.Message != "" && slices.Contains(targets, job.target) {
-				ps.WarnWith(problem.CodeNoReplica, g.From, fault.Remedy, "%s may fail to migrate: %s", g.ID, fault.Message)
+				ps.Warn(problem.CodeNoReplica, g.From, fault.Remedy, "%s may fail to migrate: %s", g.ID, fault.Message)
 			}
 		}
 	}
@@ -95,14 +95,14 @@ func (s *Site) returnsOfHA(nodes []string) (returns []haReturn) {
 
 func (s *Site) checkReturn(ps *problem.Problems, g Guest, name string, inventory Inventory) {
 	if reason := s.whatEndsReplication(g.ID, name); reason != "" && slices.ContainsFunc(s.jobsOf(g.ID), replicationJob.isActive) {
-		ps.AddWith(problem.CodeNoReplica, name, howto.Join(
+		ps.Add(problem.CodeNoReplica, name, howto.Join(
 			howto.Step("Add a replication job with target "+name),
 			howto.Or("Alternatively, temporarily disable the guest's replication jobs from any cluster node",
 				howto.OnAny("pvesr disable ID"))),
 			"HA may move %s to this node, which can break replication: %s", g.ID, reason)
 	}
 	if reason := inventory.WhyNotBack(g.ID, g.Node, name); reason != "" {
-		ps.AddWith(problem.CodeHAGuest, name, howto.Join(
+		ps.Add(problem.CodeHAGuest, name, howto.Join(
 			howto.Step("Use an HA rule to keep the guest off this node"),
 			howto.Or("Alternatively, temporarily stop the guest from any cluster node",
 				howto.OnAny("ha-manager set "+g.ID+" --state stopped"))),

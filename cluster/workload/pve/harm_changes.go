@@ -127,7 +127,7 @@ func readSiteForHarm(ctx context.Context, ps *problem.Problems, v *view.View, no
 
 	inventory, err := ReadInventoryForFailures(ctx, v, nodes)
 	if err != nil {
-		ps.Warn(problem.CodeNotKnown, "", "Afterwards, check that a backup job covers each guest.",
+		ps.Warn(problem.CodeNotKnown, "", howto.Step("Afterwards, check that a backup job covers each guest"),
 			"cannot determine whether the guests keep their backups: %v", err)
 		return nil
 	}

@@ -204,7 +204,7 @@ func (inventory Inventory) whyNoLogin(from, to string) string {
 func WarnOfRootLogin(ps *problem.Problems, j *view.Joining) {
 	for _, f := range j.Facts {
 		if f.PVE != nil && f.PVE.RefusesRoot {
-			ps.Warn(problem.CodeLogin, f.Node, howToAllowRoot,
+			ps.Warn(problem.CodeLogin, f.Node, howto.Say(howToAllowRoot),
 				"migration and replication to this node will fail because %s", rootRefusedMessage)
 		}
 	}

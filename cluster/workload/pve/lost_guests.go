@@ -340,7 +340,7 @@ func WarnOfRecovery(ps *problem.Problems, fates []RecoveredGuest, noOutage bool)
 		isRefused := noOutage && slices.ContainsFunc(alike, func(g RecoveredGuest) bool { return g.StaysDown })
 		report := ps.AddUndone
 		if isRefused {
-			report = ps.AddWith
+			report = ps.Add
 		}
 		report(problem.CodeGuests, alike[0].From, alike[0].Remedy, "%s will stay down", problem.AndList(RecoveredIDs(alike)))
 	}
@@ -350,7 +350,7 @@ func WarnOfRecovery(ps *problem.Problems, fates []RecoveredGuest, noOutage bool)
 		risks = appendNewRisks(risks, g.Risks)
 	}
 	for _, r := range risks {
-		ps.WarnWith(r.Code, "", r.Remedy, "%s", r.Message)
+		ps.Warn(r.Code, "", r.Remedy, "%s", r.Message)
 	}
 }
 

@@ -46,13 +46,13 @@ type MigrationSpec struct{ Type, Network string }
 func (s MigrationSpec) Check() error {
 	var ps problem.Problems
 	if s.Type == "" && s.Network == "" {
-		ps.Add(problem.CodeBadOption, "", "", "nothing to set: specify --type, --network or both")
+		ps.Add(problem.CodeBadOption, "", howto.None, "nothing to set: specify --type, --network or both")
 	}
 	if s.Type != "" && !slices.Contains(migrationTypes, s.Type) {
-		ps.Add(problem.CodeBadOption, "", "", "invalid --type %s: must be secure or insecure", s.Type)
+		ps.Add(problem.CodeBadOption, "", howto.None, "invalid --type %s: must be secure or insecure", s.Type)
 	}
 	if s.Network != "" && !isMigrationNetwork(s.Network) {
-		ps.Add(problem.CodeBadLink, "", machine.NetworkRemedy(s.Network, "Specify the network in CIDR notation, for example 10.0.0.0/24."),
+		ps.Add(problem.CodeBadLink, "", howto.Say(machine.NetworkRemedy(s.Network, "Specify the network in CIDR notation, for example 10.0.0.0/24.")),
 			"invalid network %q for --network", s.Network)
 	}
 	return ps.Err()
@@ -220,7 +220,7 @@ var password = regexp.MustCompile(`(?m)^(\s*http_proxy:).*`)
 // adds a problem if no node can read it, or, with write, if no node can write it.
 func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 	if !v.IsPVE() {
-		ps.Add(problem.CodeLayout, "", "", "this is not a Proxmox VE cluster; %s only exists on Proxmox VE", node.PVEDatacenterPath)
+		ps.Add(problem.CodeLayout, "", howto.None, "this is not a Proxmox VE cluster; %s only exists on Proxmox VE", node.PVEDatacenterPath)
 		return nil
 	}
 	var reads *node.Facts
@@ -237,12 +237,12 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 	case len(unknown) > 0 && (write || reads == nil):
 		*ps = append(*ps, unknown...)
 	case write:
-		ps.AddWith(problem.CodePmxcfs, "", howto.Join(
+		ps.Add(problem.CodePmxcfs, "", howto.Join(
 			howToCheckPmxcfs(),
 			howto.Step("Check that the cluster has quorum", howto.Tool("status"))),
 			"%s is not writable on any node", node.PVEDatacenterPath)
 	case reads == nil:
-		ps.AddWith(problem.CodePmxcfs, "", howto.Join(howto.Step("Make sure that you are logged in as root"), howToCheckPmxcfs()),
+		ps.Add(problem.CodePmxcfs, "", howto.Join(howto.Step("Make sure that you are logged in as root"), howToCheckPmxcfs()),
 			"cannot read %s on any node", node.PVEDatacenterPath)
 	}
 	return reads
@@ -265,7 +265,7 @@ func MigrationAddrs(v *view.View, network string) (map[string][]netip.Addr, prob
 			continue
 		}
 		if n.Facts == nil {
-			ps.Warn(problem.CodeUnreachable, n.Name, "", "the node is unreachable, so its address in %s is unknown", network)
+			ps.Warn(problem.CodeUnreachable, n.Name, howto.None, "the node is unreachable, so its address in %s is unknown", network)
 			continue
 		}
 		switch found := machine.InNetwork(n.Facts, p); len(found) {
@@ -274,11 +274,11 @@ func MigrationAddrs(v *view.View, network string) (map[string][]netip.Addr, prob
 		case 0:
 			addrs[n.Name] = nil
 			ps.Add(problem.CodeAddress, n.Name,
-				fmt.Sprintf("Add an address in that network, or choose a different network (the node has %s).", machine.UsableAddresses(n.Facts)),
+				howto.Say(fmt.Sprintf("Add an address in that network, or choose a different network (the node has %s).", machine.UsableAddresses(n.Facts))),
 				"the node has no address in migration network %s", network)
 		default:
 			addrs[n.Name] = found
-			ps.Add(problem.CodeAddress, n.Name, "Choose a network in which the node has exactly one address.",
+			ps.Add(problem.CodeAddress, n.Name, howto.Step("Choose a network in which the node has exactly one address"),
 				"the node has multiple addresses in %s (%s), but Proxmox VE requires exactly one", network, machine.JoinAddrs(found))
 		}
 	}
@@ -315,16 +315,16 @@ func (m Migration) warnOfOddities(ps *problem.Problems) {
 		if network := m.networkGiven(); network != "" {
 			set = append(set, "--network", network)
 		}
-		ps.WarnWith(problem.CodeMigration, "", howto.Step("Replace the invalid setting", howto.Tool(set...)),
+		ps.Warn(problem.CodeMigration, "", howto.Step("Replace the invalid setting", howto.Tool(set...)),
 			"%s: Proxmox VE ignores %q: %v", node.PVEDatacenterPath, "migration: "+m.Text, m.Err)
 	}
 	switch {
 	case m.Legacy == "":
 	case m.Text != "" && m.Err == nil:
-		ps.Warn(problem.CodeMigration, "", "Remove the migration_unsecure line.",
+		ps.Warn(problem.CodeMigration, "", howto.Step("Remove the migration_unsecure line"),
 			"%s: migration_unsecure is ignored because migration is also set", node.PVEDatacenterPath)
 	default:
-		ps.WarnWith(problem.CodeMigration, "",
+		ps.Warn(problem.CodeMigration, "",
 			howto.Step("Switch to the current setting", howto.Tool("pve", "migration", "set", "--type", m.Type)),
 			"%s: migration_unsecure is a deprecated setting from Proxmox VE 4", node.PVEDatacenterPath)
 	}
@@ -341,7 +341,7 @@ func (m Migration) warnOfDropped(ps *problem.Problems, was Migration) {
 		}
 	}
 	if was.Err != nil && len(gone) > 0 {
-		ps.Warn(problem.CodeMigration, "", "",
+		ps.Warn(problem.CodeMigration, "", howto.None,
 			"%s: %s will be removed from the migration setting, because Proxmox VE would otherwise ignore the whole line", node.PVEDatacenterPath,
 			problem.AndList(gone))
 	}
@@ -357,7 +357,7 @@ func checkMigrationNetwork(v *view.View, ps *problem.Problems, network string) {
 	}
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts == nil {
-			ps.Warn(problem.CodeUnreachable, n.Name, "", "the node is unreachable; continuing without it")
+			ps.Warn(problem.CodeUnreachable, n.Name, howto.None, "the node is unreachable; continuing without it")
 		}
 	}
 }

@@ -40,14 +40,14 @@ func DiagnoseMissedStarts(ps *problem.Problems, v *view.View) {
 		if ids := withoutHAGuests(n, n.Facts.PVE.SkippedAtBoot); len(ids) > 0 {
 			remedy := howto.Join(howto.Step("Start the guests that have onboot set, as a reboot would", startCommands(n, ids)...),
 				howto.OrIf("If a copy of a guest runs elsewhere, turn off its onboot option instead"))
-			ps.AddWith(problem.CodeGuests, n.Name, remedy,
+			ps.Add(problem.CodeGuests, n.Name, remedy,
 				"%s should run, but the node has not started %s since it booted",
 				problem.AndList(ids), text.SingularOrPlural(len(ids), "it", "them"))
 		}
 		if ids := withoutHAGuests(n, n.Facts.PVE.FailedToStart); len(ids) > 0 {
 			remedy := howto.Join(howto.If("Fix the error in the guest's task log, and then start the guest", startCommands(n, ids)...),
 				howto.OrIf("If the guest is not meant to run, turn off its onboot option"))
-			ps.WarnWith(problem.CodeGuests, n.Name, remedy, "%s should run, but failed to start", problem.AndList(ids))
+			ps.Warn(problem.CodeGuests, n.Name, remedy, "%s should run, but failed to start", problem.AndList(ids))
 		}
 	}
 }

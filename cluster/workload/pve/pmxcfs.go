@@ -43,7 +43,7 @@ func CheckWritable(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if !writable && ps.Err() == nil {
-		ps.AddWith(problem.CodePmxcfs, "", howToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
+		ps.Add(problem.CodePmxcfs, "", howToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
 	}
 }
 
@@ -59,7 +59,7 @@ func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
 		return false
 	}
 	if n.Facts.Knows(node.PartPmxcfs) && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
-		ps.AddWith(problem.CodeConfigDrift, n.Name, howto.Step("Synchronize the configuration", v.SyncCommand()),
+		ps.Add(problem.CodeConfigDrift, n.Name, howto.Step("Synchronize the configuration", v.SyncCommand()),
 			"%s (version %d) differs from the cluster's configuration (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
 		return false
 	}
@@ -73,7 +73,7 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	}
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
-			p.Notes.WarnWith(problem.CodePmxcfs, n.Name, howto.Step("To diagnose the problem, run", howto.Tool("doctor")),
+			p.Notes.Warn(problem.CodePmxcfs, n.Name, howto.Step("To diagnose the problem, run", howto.Tool("doctor")),
 				"pmxcfs is not connected to the cluster, so the node does not receive changes to /etc/pve")
 		}
 	}
@@ -82,7 +82,7 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	case v.IsQuorate() && !slices.ContainsFunc(view.Partitions(v)[0].Seen, func(n *view.Node) bool { return differs(n.Facts) }):
 		// The other nodes get the members' file when they join.
 	case !v.IsQuorate():
-		p.Notes.WarnWith(problem.CodePmxcfs, "",
+		p.Notes.Warn(problem.CodePmxcfs, "",
 			howto.If("Once quorum is restored, synchronize the configuration", howto.Tool("conf", "sync")),
 			"/etc/pve contains a different corosync.conf, which cannot be updated without quorum")
 	default:
@@ -154,7 +154,8 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 	}
 	if j.Dissolves(f) {
 		if j.KeepsGuests { // otherwise checkNoGuests refuses the node
-			ps.Warn(problem.CodeOtherCluster, f.Node, "", "cluster %s, which has only this node, will be dissolved", f.Conf.ClusterName())
+			ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
+				"cluster %s, which has only this node, will be dissolved", f.Conf.ClusterName())
 		}
 		return
 	}
@@ -164,17 +165,17 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 		remedy = howto.Join(remedy, howto.If("If the node has already left, use --force to back up and replace its /etc/pve"))
 	}
 	if !j.Force {
-		ps.AddWith(problem.CodeOtherCluster, f.Node, remedy,
+		ps.Add(problem.CodeOtherCluster, f.Node, remedy,
 			"the node already belongs to a Proxmox VE cluster (%s exists)", node.PVEConfPath)
 	}
 	switch {
 	case isLive: // that is reported already
 	case f.Runtime != nil && f.Runtime.Quorum.Quorate:
-		ps.AddWith(problem.CodeLiveMember, f.Node,
+		ps.Add(problem.CodeLiveMember, f.Node,
 			howto.If("If that cluster is no longer needed, stop corosync on the node", howto.Shell("systemctl stop corosync")),
 			"the node is running its own Proxmox VE cluster, which has quorum")
 	case j.Force:
-		ps.Warn(problem.CodeOtherCluster, f.Node, "",
+		ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
 			"the node's /etc/pve will be replaced with the cluster's; the old database will be saved in /var/lib/pve-cluster/backup")
 	}
 }
@@ -187,7 +188,7 @@ func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 		return (s.Do.HasOp(op.KindSwitchPmxcfs) || s.Do.HasOp(op.KindBeginPmxcfsStop)) && slices.Contains(s.Do.Nodes, p.Node)
 	}
 	if p.Code == problem.CodeAuth && slices.ContainsFunc(plan.Steps, stopsPmxcfs) {
-		p.SetHowTo(howto.Join(
+		p.SetRemedy(howto.Join(
 			howto.Step("The operation may have left pmxcfs stopped, which makes root's authorized_keys in /etc/pve unavailable"),
 			howto.Step("At the node's console, start pmxcfs in local mode", howto.Shell("pmxcfs -l")),
 			howto.Step("Then try again")))
@@ -197,7 +198,7 @@ func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 // WarnOfDisable warns that corosync starts at boot on a node of Proxmox VE, even if it is disabled.
 func WarnOfDisable(ps *problem.Problems, n *view.Node) {
 	if n.Facts.PVE != nil {
-		ps.WarnWith(problem.CodeDisabled, n.Name,
+		ps.Warn(problem.CodeDisabled, n.Name,
 			howto.If("To take the node out of the cluster until its next boot, run", howto.Tool("stop", n.Name)),
 			"corosync will still start at boot, because pve-cluster.service starts it on Proxmox VE")
 	}
@@ -214,7 +215,7 @@ func checkSameLayout(ps *problem.Problems, facts []*node.Facts) {
 		}
 	}
 	if len(with) > 0 && len(without) > 0 {
-		ps.Add(problem.CodeLayout, "", "Use Proxmox VE on all nodes or on none of them.",
+		ps.Add(problem.CodeLayout, "", howto.Step("Use Proxmox VE on all nodes or on none of them"),
 			"cannot mix node types in one cluster: Proxmox VE is installed on %s but not on %s", problem.AndList(with), problem.AndList(without))
 	}
 }
@@ -242,7 +243,7 @@ func checkNoGuests(j *view.Joining, ps *problem.Problems, f, source *node.Facts)
 		guests = guestsAtStake(f, source)
 	}
 	if len(guests) > 0 {
-		ps.AddWith(problem.CodeGuests, f.Node, remedy,
+		ps.Add(problem.CodeGuests, f.Node, remedy,
 			"the configuration of %s (%s) would be lost, because joining replaces the node's /etc/pve with the cluster's",
 			problem.CountOf(len(guests), "guest"), problem.AndList(guests))
 		*ps = append(*ps, conflicts...)
@@ -282,7 +283,7 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 	}
 	if n := len(lost); n > 0 {
 		noun := text.SingularOrPlural(n, "the SSH key", "the SSH keys")
-		ps.WarnWith(problem.CodeLogin, f.Node,
+		ps.Warn(problem.CodeLogin, f.Node,
 			howto.Join(
 				howto.Step(fmt.Sprintf("Before the node joins, add %s to /etc/pve/%s on %s", noun, node.PVEAuthorizedKeys, member.Node)),
 				howto.Or(fmt.Sprintf("To grant access to this node only, add %s to its /root/.ssh/authorized_keys2 instead", noun))),

@@ -403,7 +403,7 @@ func (l *Leftovers) removeLines(file, node, what string, out func(string) bool) 
 func (l *Leftovers) WarnOfRemains(ps *problem.Problems, purge bool) {
 	for _, f := range l.found {
 		if f.what == "" || !purge {
-			ps.WarnWith(problem.CodeLeftover, f.node, f.remedy, "%s", f.message)
+			ps.Warn(problem.CodeLeftover, f.node, f.remedy, "%s", f.message)
 		}
 	}
 	for _, name := range l.names {
@@ -411,7 +411,7 @@ func (l *Leftovers) WarnOfRemains(ps *problem.Problems, purge bool) {
 			continue
 		}
 		if guests, hasHome := l.pve.Homes[name]; hasHome && len(guests) == 0 {
-			ps.Warn(problem.CodeLeftover, name, "",
+			ps.Warn(problem.CodeLeftover, name, howto.None,
 				"HA will forget the node after an hour; until then, the HA master logs harmless errors about the node's lrm_status")
 		}
 	}

@@ -100,7 +100,7 @@ func (r *recovery) addUnknowns() {
 	var ps problem.Problems
 	DiagnoseToken(&ps, r.v)
 	for _, p := range ps {
-		r.AddUnknown(p.HowTo(), "%s", p.Message)
+		r.AddUnknown(p.Remedy, "%s", p.Message)
 	}
 }
 

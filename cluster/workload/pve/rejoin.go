@@ -108,11 +108,11 @@ func checkAgainstCluster(
 			addUncompared(&ps, n, c.err, c.isUnusable)
 		case !c.hasConf: // pmxcfs stays on its own
 		case c.overwritesCluster():
-			ps.AddWith(problem.CodeDiverged, n.Name, remedy,
+			ps.Add(problem.CodeDiverged, n.Name, remedy,
 				"the node's /etc/pve was modified outside the cluster, and would replace the cluster's because it has more writes%s",
 				text.OrNothing("; the cluster would lose ", problem.AndList(c.clusterChanges.names())))
 		case len(c.guestsAtRisk()) > 0:
-			ps.AddWith(problem.CodeDiverged, n.Name, remedy,
+			ps.Add(problem.CodeDiverged, n.Name, remedy,
 				"the node would lose the configuration of %s, because the cluster's /etc/pve would replace its own",
 				problem.AndList(c.guestsAtRisk()))
 		case c.leads && c.differs:
@@ -150,7 +150,7 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 		restored = append(restored, replicas[n.Name].possibleDeletions(replicas[leader.Name])...)
 		lost := replicas[n.Name].changesMissingFrom(replicas[leader.Name])
 		if len(lost.guests) > 0 {
-			ps.AddWith(problem.CodeDiverged, n.Name, howToChooseSide(),
+			ps.Add(problem.CodeDiverged, n.Name, howToChooseSide(),
 				"/etc/pve was modified separately on this node and on %s, whose copy has more writes; this node would lose %s",
 				leader.Name, problem.AndList(lost.names()))
 		} else if len(lost.files) > 0 {

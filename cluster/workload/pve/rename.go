@@ -116,7 +116,7 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 		})
 	}
 	if slices.Contains(edited, "replication.cfg") {
-		p.Notes.WarnWith(problem.CodeLeftToDo, "",
+		p.Notes.Warn(problem.CodeLeftToDo, "",
 			howto.Step("After the rename, check the replication jobs on each node", howto.OnEvery("pvesr status")),
 			"replication state is stored by node name, so jobs that replicate to %s may start with a full sync", to)
 	}
@@ -126,19 +126,19 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 // CheckRename refuses what keeps Proxmox VE from taking another name for a node. busy is the output of list_busy_guests.
 func CheckRename(ps *problem.Problems, v *view.View, n *view.Node, busy, to string) {
 	if strings.Contains(to, ".") {
-		ps.Add(problem.CodeBadName, "", "Omit the domain; the host name will keep its current domain.",
+		ps.Add(problem.CodeBadName, "", howto.Step("Omit the domain; the host name will keep its current domain"),
 			"Proxmox VE node names cannot contain dots")
 	}
 	if v.PVEMember() == nil {
-		ps.AddWith(problem.CodePmxcfs, "", howToCheckPmxcfs(), "cannot read /etc/pve on any node")
+		ps.Add(problem.CodePmxcfs, "", howToCheckPmxcfs(), "cannot read /etc/pve on any node")
 	}
 	if busy != "" {
-		ps.AddWith(problem.CodeGuests, n.Name,
+		ps.Add(problem.CodeGuests, n.Name,
 			howto.Join(howto.Step("Wait for the tasks to finish"), howto.If("To remove a stale lock, use qm unlock or pct unlock")),
 			"these guests are locked by a backup, migration or other task: %s", busy)
 	}
 	if ReadHA(v).Disarm != "" {
-		ps.AddWith(problem.CodeHADisarmed, "", howToArmFirst(), "cannot stop HA for the rename while it is disarmed")
+		ps.Add(problem.CodeHADisarmed, "", howToArmFirst(), "cannot stop HA for the rename while it is disarmed")
 	}
 	for _, m := range v.RunningMembers(nil) {
 		CheckHAStop(v, ps, v.Node(m.Name))
@@ -152,7 +152,7 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 	}
 	shared := v.PVEMember().PVE
 	if _, exists := shared.Homes[to]; exists {
-		ps.WarnWith(problem.CodeLeftover, n.Name,
+		ps.Warn(problem.CodeLeftover, n.Name,
 			howto.If("If the directory is left over from another machine, purge it first", howto.Tool("delnode", "--purge", to)),
 			"/etc/pve/nodes/%s already exists; the node will take over the guests, keys, settings and firewall rules in that directory", to)
 	}
@@ -172,7 +172,7 @@ func CheckUnfrozen(ps *problem.Problems, v *view.View, guests []string) {
 		return g.IsFrozen() && slices.Contains(guests, g.ID) && !isLRMOff
 	})
 	if len(frozen) > 0 {
-		ps.Add(problem.CodeHAGuest, "", "Use ha-manager status to see which node HA is waiting for.",
+		ps.Add(problem.CodeHAGuest, "", howto.Step("Use ha-manager status to see which node HA is waiting for"),
 			"some HA guests are still frozen: %s", problem.AndList(GuestIDs(frozen)))
 	}
 }
@@ -212,7 +212,7 @@ func FindFormerNames(v *view.View) problem.Problems {
 		if now := nodeOnceCalled(v, member.PVE, name); now != "" {
 			remedy = howto.Step("Finish renaming the node", howto.Tool("rename", name, now))
 		}
-		ps.WarnWith(problem.CodeLeftover, "", remedy,
+		ps.Warn(problem.CodeLeftover, "", remedy,
 			"%s is not a cluster node, but /etc/pve still refers to it in %s", name, problem.AndList(places[name]))
 	}
 	return ps

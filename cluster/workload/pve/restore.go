@@ -33,13 +33,13 @@ func CheckRestore(ps *problem.Problems, a *backupfile.Archive, machines []*node.
 	for _, f := range machines {
 		switch {
 		case isPVE && f.PVE == nil:
-			ps.Add(problem.CodeLayout, f.Node, "Install Proxmox VE on the node.",
+			ps.Add(problem.CodeLayout, f.Node, howto.Step("Install Proxmox VE on the node"),
 				"the backup is from a Proxmox VE cluster, but Proxmox VE is not installed on this node")
 		case !isPVE && f.PVE != nil:
-			ps.Add(problem.CodeLayout, f.Node, "Use a machine without Proxmox VE.",
+			ps.Add(problem.CodeLayout, f.Node, howto.Step("Use a machine without Proxmox VE"),
 				"Proxmox VE is installed, but the backup is not from a Proxmox VE cluster")
 		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(guestFiles(f.PVE, h)) > 0 }):
-			ps.Add(problem.CodeGuests, f.Node, "Back up the guests with vzdump and remove them, or use another machine.",
+			ps.Add(problem.CodeGuests, f.Node, howto.Step("Back up the guests with vzdump and remove them, or use another machine"),
 				"the configuration of the node's guests would be lost, because the backup replaces /etc/pve")
 		}
 	}
@@ -50,14 +50,14 @@ func RestoreStep(p *node.Plan, a *backupfile.Archive, machines []*node.Facts) no
 	files := a.Below(backupfile.PVEDir)
 	maps.DeleteFunc(files, func(name string, _ []byte) bool { return staleFile.MatchString(name) })
 	files[node.PVEAuthorizedKeys] = mergeLoginKeys(a, machines)
-	p.Notes.Warn(problem.CodeLogin, "", "", "the nodes will get new certificates and SSH host keys in /etc/pve; "+
+	p.Notes.Warn(problem.CodeLogin, "", howto.None, "the nodes will get new certificates and SSH host keys in /etc/pve; "+
 		"authorized_keys will list the new machines' keys instead of the old nodes' keys; locks and the HA status will not be restored")
 	if _, hasCeph := files["ceph.conf"]; hasCeph {
-		p.Notes.Warn(problem.CodeAfterRestore, "", "Recover the monitors and OSDs with Ceph's own tools.",
+		p.Notes.Warn(problem.CodeAfterRestore, "", howto.Step("Recover the monitors and OSDs with Ceph's own tools"),
 			"the backup does not include Ceph monitors or OSDs")
 	}
 	if firewallOn.Match(files["firewall/cluster.fw"]) {
-		p.Notes.WarnWith(problem.CodeAfterRestore, "",
+		p.Notes.Warn(problem.CodeAfterRestore, "",
 			howto.Join(
 				howto.If("If you are locked out, stop the firewall from the node's console", howto.Manual("pve-firewall stop")),
 				howto.Step("Then correct the rules in /etc/pve/firewall")),
@@ -129,17 +129,17 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 		}
 		switch {
 		case !slices.ContainsFunc(machines, func(f *node.Facts) bool { return node.IsHostname(f.Hostname, home) }):
-			ps.WarnWith(problem.CodeAfterRestore, "",
+			ps.Warn(problem.CodeAfterRestore, "",
 				howto.Step("To see how to move the guests to another node, run", howto.Tool("doctor")),
 				"the guests in /etc/pve/nodes/%s do not belong to any node and will not start at boot", home)
 		case commands != "":
-			ps.WarnWith(problem.CodeAfterRestore, home,
+			ps.Warn(problem.CodeAfterRestore, home,
 				howto.Join(
 					howto.Say(restoreDisksFirst),
 					howto.Step("Then re-enable onboot and start the guests on the node", howto.Shell(commands+"pvenode startall"))),
 				"the node's guests will remain stopped, and onboot will be set to 0")
 		default:
-			ps.Warn(problem.CodeAfterRestore, home, "On the node, restore the guests' disks, then start each guest with qm start or pct start.",
+			ps.Warn(problem.CodeAfterRestore, home, howto.Step("On the node, restore the guests' disks, then start each guest with qm start or pct start"),
 				"the node's guests will remain stopped")
 		}
 	}
@@ -153,7 +153,7 @@ func holdHA(ps *problem.Problems, files map[string][]byte) {
 	}
 	files[held] = files[haResourcesFile]
 	delete(files, haResourcesFile)
-	ps.WarnWith(problem.CodeAfterRestore, "",
+	ps.Warn(problem.CodeAfterRestore, "",
 		howto.Join(
 			howto.Say(restoreDisksFirst),
 			howto.Step("Then re-enable HA from any cluster node", howto.OnAny("mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile))),

@@ -122,7 +122,7 @@ func PlanRevocation(v *view.View, p *node.Plan, leaving []string, isQuorate, for
 	members := lists.Filter(lists.Without(v.WritableMembers(), leaving), func(name string) bool { return v.Node(name).Facts.PVE.Files != nil })
 	if len(members) == 0 || !isQuorate {
 		for _, name := range leaving {
-			note := problem.NewWith(problem.Warning, problem.CodeLogin, name,
+			note := problem.New(problem.Warning, problem.CodeLogin, name,
 				howto.Step("Revoke its key as soon as /etc/pve is writable", howto.Tool("delnode", "--purge", name)),
 				"the node will keep its root access to the cluster, because /etc/pve cannot be changed")
 			if !force {

@@ -37,7 +37,7 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 			}
 		}
 		if len(ids) > 0 {
-			ps.AddWith(problem.CodeGuests, f.Node,
+			ps.Add(problem.CodeGuests, f.Node,
 				howto.Join(
 					howto.If("If the node was renamed, move the files to the directory for its new name, and use --keep-guests with create, add or join"),
 					howto.If("If the guests belong to another machine, move the directory out of /etc/pve")),
@@ -94,7 +94,7 @@ func FindStrayGuests(v *view.View) problem.Problems {
 					"If the guest will stay on the removed node, move its configuration out of /etc/pve instead",
 					view.CommandOnNode(v.Node(l.on), aside)))
 			}
-			ps.WarnWith(problem.CodeLeftover, "", remedy,
+			ps.Warn(problem.CodeLeftover, "", remedy,
 				"guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
 				guestNumber(file), name, text.OrNothing("; ", inHA))
 		}

@@ -51,7 +51,7 @@ func CheckFirstToken(ps *problem.Problems, conf *corosyncconf.File, facts []*nod
 // DiagnoseToken finds a cluster in which the loss of one node could make HA reset the others.
 func DiagnoseToken(ps *problem.Problems, v *view.View) {
 	if t := view.TimeoutsOf(v.Conf, v.Release()); outlastsWatchdog(t) && slices.ContainsFunc(v.ReachedFacts(), UsesHA) {
-		ps.WarnWith(problem.CodeHATimeout, "", howto.Step("Shorten the timeouts", shorten(t).asCommands()...),
+		ps.Warn(problem.CodeHATimeout, "", howto.Step("Shorten the timeouts", shorten(t).asCommands()...),
 			"corosync's token and consensus timeouts add up to %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))
 	}
@@ -68,11 +68,11 @@ func UsesHA(f *node.Facts) bool {
 
 func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, remedy howto.Remedy) {
 	if slices.ContainsFunc(facts, UsesHA) {
-		ps.AddWith(problem.CodeHATimeout, "", remedy,
+		ps.Add(problem.CodeHATimeout, "", remedy,
 			"corosync's token and consensus timeouts would total %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))
 	} else {
-		ps.WarnWith(problem.CodeHATimeout, "", remedy,
+		ps.Warn(problem.CodeHATimeout, "", remedy,
 			"corosync's token and consensus timeouts would total %s; "+
 				"once HA is used, the failure of one node may cause the watchdogs to reset all other nodes",
 			describeTimeouts(t))

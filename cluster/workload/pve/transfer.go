@@ -69,10 +69,10 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 	case len(j.Facts) == 0:
 		return
 	case err != nil:
-		ps.Add(problem.CodeBadOption, "", "", "%v", err)
+		ps.Add(problem.CodeBadOption, "", howto.None, "%v", err)
 		return
 	case j.KeepsGuests && !j.All.IsPVE():
-		ps.Add(problem.CodeLayout, "", "Omit --keep-guests.", "--keep-guests is only supported on Proxmox VE")
+		ps.Add(problem.CodeLayout, "", howto.Step("Omit --keep-guests"), "--keep-guests is only supported on Proxmox VE")
 		return
 	}
 
@@ -161,12 +161,12 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 	isRead := d.isRead(f)
 	switch {
 	case f.PVE.Conf.Exists && !j.Dissolves(f):
-		ps.AddWith(problem.CodeGuests, f.Node,
+		ps.Add(problem.CodeGuests, f.Node,
 			howto.If("If the node has no peers or was removed from its cluster, first make it standalone by running this on the node",
 				howto.Shell(HowToLeaveByHand(j.All))),
 			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
 	case !isRead:
-		ps.Add(problem.CodeGuests, f.Node, "Check that sqlite3 is installed and that /run has free space.",
+		ps.Add(problem.CodeGuests, f.Node, howto.Step("Check that sqlite3 is installed and that /run has free space"),
 			"cannot compare the node's guests with the cluster's: %v", cmp.Or(d.unread[f.Node], remote.ErrNoShell))
 	}
 	return isRead
@@ -401,11 +401,11 @@ func (e entry) withValue(key, value string) entry {
 }
 
 func (t *transfer) refuse(remedy howto.Remedy, format string, args ...any) {
-	t.ps.AddWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+	t.ps.Add(problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
 func (t *transfer) warn(remedy howto.Remedy, format string, args ...any) {
-	t.ps.WarnWith(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+	t.ps.Warn(problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
 func (t *transfer) addHarm(code problem.Code, subjects []string, remedy howto.Remedy, format string, args ...any) {

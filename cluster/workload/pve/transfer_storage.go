@@ -127,7 +127,7 @@ func (t *transfer) restrictLocalStorage() {
 	}
 
 	if len(places.unknown) > 0 {
-		t.ps.WarnWith(problem.CodeNotKnown, t.machine.Node, howto.If("After the join, check the node's storage", howto.Tool("doctor")),
+		t.ps.Warn(problem.CodeNotKnown, t.machine.Node, howto.If("After the join, check the node's storage", howto.Tool("doctor")),
 			"cannot determine whether the node has the cluster's local storage %s", problem.AndList(places.unknown))
 	}
 }

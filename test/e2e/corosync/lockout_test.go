@@ -109,7 +109,7 @@ func TestNodeThatMissesChangesIsLockedOut(t *testing.T) {
 	}
 
 	isWayBack := func(p problem.Problem) bool {
-		return p.Code == problem.CodeOwed && strings.Contains(p.Remedy, "start n3")
+		return p.Code == problem.CodeOwed && strings.Contains(p.Remedy.String(), "start n3")
 	}
 	if ps := s.Status("-H", "n1").Problems; !slices.ContainsFunc(ps, isWayBack) {
 		t.Errorf("status: %v", ps)

@@ -258,7 +258,7 @@ func look(s *site.Site, ask string) site.Answer {
 		return site.ParseFailure(r.Err)
 	}
 	for _, p := range st.Problems {
-		a.Read(p.Node, p.Message, p.Remedy, "")
+		a.Read(p.Node, p.Message, p.Remedy.String(), "")
 	}
 	return a
 }

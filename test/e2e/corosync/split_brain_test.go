@@ -76,7 +76,7 @@ func TestNodeSplitBrain(t *testing.T) {
 	s.WatchedPart("expected is refused, and its advice moves quorum to the smaller side", func(s *site.Site, _ *site.QuorumWatch) {
 		s.SplitOff("n3")
 		s.Shows(cli.ExitFailed, "-H", "n3", "expected", "1", "--yes")
-		advice := s.RefusesWith(problem.CodeSecondQuorum, "-H", "n3", "expected", "1").HowTo().Items()
+		advice := s.RefusesWith(problem.CodeSecondQuorum, "-H", "n3", "expected", "1").Remedy.Items()
 		s.HasQuorumOn("n1", "n2")
 
 		s.TypesAdvice(advice[len(advice)-1].Lines())

@@ -157,7 +157,7 @@ func checkOutsideSystemd(s *site.Site) {
 		}
 	}
 
-	commands := ps[0].HowTo().Lines()
+	commands := ps[0].Remedy.Lines()
 	if len(commands) != 1 {
 		s.T.Fatalf("want one command: %s", ps[0].Remedy)
 	}

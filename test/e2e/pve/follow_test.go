@@ -135,7 +135,7 @@ func (s pveSite) followAll(todo []advice, way direction) {
 	for _, a := range todo {
 		refusals := s.runAdvice(a)
 		for _, p := range refusals {
-			for _, next := range choose(adviceIn(p.Remedy, a.node, p.Node), way) {
+			for _, next := range choose(adviceIn(p.Remedy.String(), a.node, p.Node), way) {
 				s.runAdvice(next)
 			}
 		}

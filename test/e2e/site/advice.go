@@ -61,7 +61,7 @@ func ParseFailure(stderr string) Answer {
 		a.Text = stderr
 	}
 	for _, p := range doc.Error.Problems {
-		a.Read(p.Node, p.Message, p.Remedy, "")
+		a.Read(p.Node, p.Message, p.Remedy.String(), "")
 	}
 	return a
 }
@@ -270,7 +270,7 @@ func (s *Site) AdviceFor(side ...string) howto.Item {
 	if len(problems) == 0 || problems[0].Code != problem.CodeSplitBrain {
 		s.T.Fatalf("status does not begin with the split brain: %+v", problems)
 	}
-	for _, item := range problems[0].HowTo().Items() {
+	for _, item := range problems[0].Remedy.Items() {
 		if len(item.Lines()) > 0 && strings.HasPrefix(item.Sentence, "Partition "+strings.Join(side, "+")+" ") {
 			return item
 		}

@@ -272,7 +272,7 @@ func TestOneNodeAloneDoesNotDecideWhatIsResumed(t *testing.T) {
 	defer connect.CloseAll(nodes)
 	err = w.Executor().Resume(t.Context(), ops[0], nodes)
 	const undo = "Roll back the operation:\n  clusterctl op undo"
-	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.HasPrefix(ps[0].Remedy, undo) || !w.Machine("n2").Active("corosync") {
+	if ps := problem.ProblemsOf(err); len(ps) != 1 || !strings.HasPrefix(ps[0].Remedy.String(), undo) || !w.Machine("n2").Active("corosync") {
 		t.Errorf("got %v; corosync on n2 runs: %v", err, w.Machine("n2").Active("corosync"))
 	}
 }

@@ -207,7 +207,7 @@ func TestNodeANewReleaseIsRefusedByThePlanAndOnTheNode(t *testing.T) {
 		a.offer("stable", "", c.offered)
 		_, _, err := a.plan(v)
 		ps := problem.ProblemsOf(err)
-		namesSteps := ps.HasCode(problem.CodeNewRelease, "n1") && strings.Contains(ps[0].Remedy, c.steps)
+		namesSteps := ps.HasCode(problem.CodeNewRelease, "n1") && strings.Contains(ps[0].Remedy.String(), c.steps)
 		if c.steps == "" && err != nil || c.steps != "" && !namesSteps {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -183,7 +183,7 @@ func checkResumeIsRefused(t *testing.T, w *clustertest.World, p *node.Plan) {
 	if err := w.Executor().Resume(t.Context(), o, w.Nodes()); !problem.ProblemsOf(err).HasCode(problem.CodeChanged, "") {
 		t.Fatalf("got %v", err)
 	}
-	if remedy := w.OnlyOperation(t).Remedy; strings.Contains(remedy, "resume") {
+	if remedy := w.OnlyOperation(t).Remedy; strings.Contains(remedy.String(), "resume") {
 		t.Errorf("op list advises %q", remedy)
 	}
 }

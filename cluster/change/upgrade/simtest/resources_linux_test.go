@@ -57,7 +57,7 @@ func TestANodeWithoutItsPacemakerIsUpdatedOnlyAfterStart(t *testing.T) {
 	w.Machine("n2").Stop("pacemaker")
 	v := viewOf(w.View(t))
 	_, err := plan(t, v, upgrade.Surveys{"n2": oneUpdate})
-	if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeInactive, "n2") || !strings.Contains(ps[0].Remedy, "clusterctl start n2") {
+	if ps := problem.ProblemsOf(err); !ps.HasCode(problem.CodeInactive, "n2") || !strings.Contains(ps[0].Remedy.String(), "clusterctl start n2") {
 		t.Errorf("got %v", err)
 	}
 	start, err := planner.Start(planner.ServiceSpec{Nodes: []string{"n2"}}, v)

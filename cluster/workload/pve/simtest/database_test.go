@@ -151,7 +151,7 @@ func TestAJoinWarnsOfWhatIsLostOrUnknown(t *testing.T) {
 			switch {
 			case tt.want == "" && len(ps) == 0:
 			case tt.want == "", len(ps) != 1, ps[0].Node != "n2", ps.Err() != nil,
-				!strings.Contains(ps[0].Message, tt.want), !strings.Contains(ps[0].Remedy, pve.CopyDir):
+				!strings.Contains(ps[0].Message, tt.want), !strings.Contains(ps[0].Remedy.String(), pve.CopyDir):
 				t.Errorf("%v, want %q", ps, tt.want)
 			}
 		})

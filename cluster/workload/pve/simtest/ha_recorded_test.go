@@ -156,7 +156,7 @@ func TestARefusedLoginNamesPmxcfsWhereThePlanStopsIt(t *testing.T) {
 	var explained []string
 	for _, name := range plan.NodeNames() {
 		p := problem.Problem{Code: problem.CodeAuth, Node: name}
-		if pve.ExplainRefusedLogin(&p, plan); strings.Contains(p.Remedy, "pmxcfs -l") {
+		if pve.ExplainRefusedLogin(&p, plan); strings.Contains(p.Remedy.String(), "pmxcfs -l") {
 			explained = append(explained, name)
 		}
 	}

@@ -165,7 +165,7 @@ func TestHAComesBackWithANodeThatLeft(t *testing.T) {
 			}
 		}
 		const remedy = "Enable and start the HA services:\n  ssh n3 systemctl enable --now pve-ha-crm pve-ha-lrm"
-		if ps := status.New(v).Problems; len(ps) != off.want || len(ps) > 0 && ps[0].Remedy != remedy {
+		if ps := status.New(v).Problems; len(ps) != off.want || len(ps) > 0 && ps[0].Remedy.String() != remedy {
 			t.Errorf("off on %v: %v", off.on, ps)
 		}
 	}
@@ -386,7 +386,7 @@ func TestHAThatWaitsForPmxcfsIsToldSo(t *testing.T) {
 	_, err := dryrun.Stop(planner.ServiceSpec{Nodes: []string{"n3"}}, v)
 	ps := problem.ProblemsOf(err)
 	if !slices.ContainsFunc(ps, func(p problem.Problem) bool {
-		return p.Code == problem.CodeFence && strings.HasPrefix(p.Remedy, "Wait a few seconds and try again")
+		return p.Code == problem.CodeFence && strings.HasPrefix(p.Remedy.String(), "Wait a few seconds and try again")
 	}) {
 		t.Errorf("got %v", err)
 	}

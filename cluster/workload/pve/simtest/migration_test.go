@@ -124,7 +124,7 @@ func TestMigrationThatIsLeftOutIsMended(t *testing.T) {
 		w := clustertest.WithPVE(t, 3, 3)
 		w.Machine("n1").SetShared("datacenter.cfg", text)
 		_, ps, err := pve.CurrentMigration(w.View(t))
-		if err != nil || len(ps) == 0 || !slices.Equal(ps[0].HowTo().Lines(), []string{want}) {
+		if err != nil || len(ps) == 0 || !slices.Equal(ps[0].Remedy.Lines(), []string{want}) {
 			t.Errorf("%s: %v, %v", text, ps, err)
 		}
 	}

@@ -60,7 +60,7 @@ func TestMachinesAreOfferedDifferentGuestIDs(t *testing.T) {
 	ps, _ := checkJoin(t, machine("n1", "100"), machine("n2", "100"), machine("n3", "100", "101"))
 	var offered []string
 	for _, p := range ps.Errors() {
-		offered = append(offered, regexp.MustCompile(`100=\d+`).FindString(p.Remedy))
+		offered = append(offered, regexp.MustCompile(`100=\d+`).FindString(p.Remedy.String()))
 	}
 	if !slices.Equal(offered, []string{"100=102", "100=103"}) {
 		t.Errorf("offered: %v", offered)

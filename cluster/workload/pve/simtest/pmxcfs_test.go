@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -188,7 +189,7 @@ func TestPVENodeThatIsDeadIsToldHowToLeave(t *testing.T) {
 	w.Machine("n3").Crash()
 	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Offline: true}, w.ExaminedView(t))
 	if err != nil || !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool {
-		return p.Code == problem.CodeOffline && strings.Contains(p.Remedy, "pmxcfs -l; rm -r /etc/pve/corosync.conf")
+		return p.Code == problem.CodeOffline && strings.Contains(p.Remedy.String(), "pmxcfs -l; rm -r /etc/pve/corosync.conf")
 	}) {
 		t.Errorf("%v; notes %v", err, p.Notes)
 	}
@@ -207,7 +208,7 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 			before(w)
 			_, err := w.PlanAdd(t, "n3")
 			if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool {
-				return p.Code == problem.CodeOtherCluster && strings.Contains(p.Message, "/etc/pve") && strings.Contains(p.Remedy, "--force")
+				return p.Code == problem.CodeOtherCluster && strings.Contains(p.Message, "/etc/pve") && strings.Contains(p.Remedy.String(), "--force")
 			}) {
 				t.Errorf("without --force: %v", err)
 			}
@@ -333,7 +334,7 @@ func TestPVEByItselfIsToldAndNotWrittenTo(t *testing.T) {
 	const local, unconnected = "pmxcfs is in local mode", "pmxcfs is not connected to the cluster"
 	alone := func(ps problem.Problems, message string) bool {
 		return len(ps) == 1 && ps[0].Code == problem.CodePmxcfs && ps[0].Node == "n1" && strings.Contains(ps[0].Message, message) &&
-			slices.Equal(ps[0].HowTo().Lines(), []string{"clusterctl doctor"})
+			slices.Equal(ps[0].Remedy.Lines(), []string{"clusterctl doctor"})
 	}
 	_, err := dryrun.ChangeConf(clustertest.SetPath(t, "totem.token", "5000"), w.View(t))
 	if !alone(problem.ProblemsOf(err), local) {
@@ -500,11 +501,11 @@ func TestPVELoginThatFailsMayBePmxcfs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := clustertest.WithPVE(t, 3, 3).View(t)
-			v.Nodes[2].Facts, v.Nodes[2].Err = nil, &problem.NodeError{Node: "n3", Code: tt.code, Err: errors.New("no login"), Remedy: "ssh-copy-id"}
+			v.Nodes[2].Facts, v.Nodes[2].Err = nil, &problem.NodeError{Node: "n3", Code: tt.code, Err: errors.New("no login"), Remedy: howto.Say("ssh-copy-id")}
 			v.Nodes[0].Facts.PVE.Peers = []node.PVEPeer{{Name: "n1", Online: true}, {Name: "n3", Online: !tt.offline}}
 			ps := status.New(v).Problems
 			i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Node == "n3" })
-			if i < 0 || strings.Contains(ps[i].Remedy, "authorized_keys2") != tt.want {
+			if i < 0 || strings.Contains(ps[i].Remedy.String(), "authorized_keys2") != tt.want {
 				t.Errorf("got %v", ps)
 			}
 		})

@@ -44,7 +44,7 @@ func leftovers(ps problem.Problems) []string {
 	var all []string
 	for _, p := range ps {
 		if p.Code == problem.CodeLeftover {
-			all = append(all, p.Message+"; "+p.HowTo().OneLine())
+			all = append(all, p.Message+"; "+p.Remedy.OneLine())
 		}
 	}
 	return all
@@ -273,7 +273,7 @@ func TestPurgeOfANodeThatLeftSaysWhatIsFinal(t *testing.T) {
 	w.MustRun(t, p, nil)
 	_, err := dryrun.Delete(spec, w.View(t))
 	if ps := problem.ProblemsOf(err); len(ps) != 1 || ps[0].Code != problem.CodeNoSuchNode ||
-		ps[0].Remedy != "Check the node name. The cluster consists of n1, n2 and n4." {
+		ps[0].Remedy.String() != "Check the node name. The cluster consists of n1, n2 and n4." {
 		t.Errorf("got %v", err)
 	}
 }
@@ -362,7 +362,7 @@ func TestPurgeIsForProxmoxVE(t *testing.T) {
 	w = clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("nodes/n9/pve-ssl.pem", "a certificate")
 	_, err = dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n9"}}, w.View(t))
-	if ps := problem.ProblemsOf(err); len(ps) == 0 || ps[0].Code != problem.CodeNoSuchNode || !strings.Contains(ps[0].Remedy, "clusterctl delnode --purge n9") {
+	if ps := problem.ProblemsOf(err); len(ps) == 0 || ps[0].Code != problem.CodeNoSuchNode || !strings.Contains(ps[0].Remedy.String(), "clusterctl delnode --purge n9") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -152,7 +152,7 @@ func TestRecordedGuestsOfADeadNodeAreSorted(t *testing.T) {
 		t.Errorf("a job in vzdump.cron covers VM 100 only on n2, but the warnings are %v", drain.Findings)
 	}
 
-	offersDrain := func(p problem.Problem) bool { return strings.Contains(p.Remedy, "drain n2 --offline") }
+	offersDrain := func(p problem.Problem) bool { return strings.Contains(p.Remedy.String(), "drain n2 --offline") }
 	if !slices.ContainsFunc(outcomes["delnode"].Findings, offersDrain) {
 		t.Errorf("delnode: %v", outcomes["delnode"].Findings)
 	}

@@ -143,7 +143,7 @@ func TestAPurgeIsOfferedOnlyIfItRemovesSomething(t *testing.T) {
 			f.PVE.Files["storage.cfg"] = "dir: fast\n\tpath /fast\n\tnodes " + nodes + "\n"
 			f.PVE.Files["replication.cfg"] = "local: 100-0\n\ttarget n1\n\tsource n4\n"
 		}
-		commands := fmt.Sprint(pve.FindFormerNames(v)[0].HowTo().Commands())
+		commands := fmt.Sprint(pve.FindFormerNames(v)[0].Remedy.Commands())
 		for _, command := range []string{"--purge", "pvesm remove fast"} {
 			if strings.Contains(commands, command) != slices.Contains(want, command) {
 				t.Errorf("storage on %s: got %s, want %q", nodes, commands, want)
@@ -159,7 +159,7 @@ func TestAGuestThatWasStoppedDuringARunIsNamed(t *testing.T) {
 	}
 	var ps problem.Problems
 	pve.WarnOfStoppedSince(&ps, v, []string{"vm:100", "vm:200"})
-	if len(ps) != 1 || !strings.Contains(ps[0].Remedy, "ha-manager set vm:200 --state started") {
+	if len(ps) != 1 || !strings.Contains(ps[0].Remedy.String(), "ha-manager set vm:200 --state started") {
 		t.Errorf("got %+v", ps)
 	}
 }

@@ -20,7 +20,7 @@ func TestTheAdvisedRenameKeepsAVolumeGroupOnItsLUN(t *testing.T) {
 	if err := os.CopyFS(root, fstest.MapFS{vmFile: {Data: []byte(own[vmFile])}, "storage.cfg": {Data: []byte(own["storage.cfg"])}}); err != nil {
 		t.Fatal(err)
 	}
-	rename := ps.Errors()[0].HowTo().Commands()[0].Script()
+	rename := ps.Errors()[0].Remedy.Commands()[0].Script()
 	got := nodetest.RunScript(t, strings.ReplaceAll(rename+" && cat /etc/pve/storage.cfg", "/etc/pve", root), nil)
 	if want := strings.ReplaceAll(own["storage.cfg"], "san", "san-n2"); string(got) != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -39,7 +39,7 @@ func TestTheAdvisedRenameKeepsTheKeyringOfAnRBDStorage(t *testing.T) {
 	if err := os.CopyFS(root, files); err != nil {
 		t.Fatal(err)
 	}
-	rename := ps.Errors()[0].HowTo().Commands()[0].Script()
+	rename := ps.Errors()[0].Remedy.Commands()[0].Script()
 	got := nodetest.RunScript(t, strings.ReplaceAll(rename+" && cat /etc/pve/priv/ceph/ceph-n2.{keyring,conf}", "/etc/pve", root), nil)
 	if want := "own key" + withRBD("ceph-n2", "", "")["priv/ceph/ceph-n2.conf"]; string(got) != want {
 		t.Errorf("got %q, want %q", got, want)

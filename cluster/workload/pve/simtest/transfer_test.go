@@ -386,7 +386,7 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 			if tt.want == "" && len(refusals) == 0 {
 				return
 			}
-			if tt.want == "" || len(refusals) != 1 || refusals[0].Remedy == "" || !strings.Contains(refusals.Error(), tt.want) {
+			if tt.want == "" || len(refusals) != 1 || refusals[0].Remedy.String() == "" || !strings.Contains(refusals.Error(), tt.want) {
 				t.Errorf("%v, want %q", refusals, tt.want)
 			}
 		})
