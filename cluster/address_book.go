@@ -167,14 +167,14 @@ func (b AddressBook) otherCluster(ctx context.Context, name string, nodes []node
 
 // readKnown returns the cluster that name stands for. It reads those of its nodes that are not among the
 // given ones, if they could belong to another cluster.
-func (b AddressBook) readKnown(ctx context.Context, name string, nodes []node.PlanNode, isNew bool) Known {
+func (b AddressBook) readKnown(ctx context.Context, name string, nodes []node.PlanNode, isNew bool) contacts.Known {
 	names, old := b.read(ctx, name)
 	if len(names) == 0 {
-		return Known{}
+		return contacts.Known{}
 	}
 
 	_, reached := b.endpoints(nodes)
-	known := Known{Name: name}
+	known := contacts.Known{Name: name}
 	for _, n := range names {
 		end := old.Dialer.Effective(n)
 		if slices.ContainsFunc(reached, func(e ssh.Endpoint) bool { return isSameHost(e, end) }) {
@@ -240,12 +240,8 @@ func notRemembered(err error) problem.Problems {
 	return problem.Problems{{Severity: problem.Warning, Message: err.Error(), Remedy: howto.Step("Use -H instead of -c")}}
 }
 
-// Known is the cluster that a name stands for in this account: see Contacts. It is
-// compared with another cluster, which is about to take the name or has it already.
-type Known = contacts.Known
-
 // readKnown reads the facts of the nodes in k, and returns k with them.
-func readKnown(ctx context.Context, c *connect.Connector, k Known) Known {
+func readKnown(ctx context.Context, c *connect.Connector, k contacts.Known) contacts.Known {
 	targets := make([]node.PlanNode, len(k.Nodes))
 	for i, name := range k.Nodes {
 		targets[i] = node.PlanNode{Name: name, Addresses: []string{name}}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/queue"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -28,8 +29,7 @@ type Client struct {
 	// task ends without a change. If Approve is nil, every plan is approved. A plan with harms is refused
 	// nevertheless, unless Accept covers them or Approve has called Plan.Accept.
 	Approve func(ctx context.Context, t *Task) (bool, error)
-	// Execute, if set, carries out new plans in place of an Executor. Most programs
-	// need only Changing.
+	// Execute, if set, carries out new plans in place of an Executor.
 	Execute func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error
 	// Report receives the progress. If it is nil, nothing is reported. Steps that only
 	// read are reported only if it also has the method Reading(what string) (end func(error)).
@@ -79,7 +79,7 @@ type Task struct {
 	Undoes    bool
 
 	// Forecasts say what Upgrade or Reboot does to each node, in the order of their turns.
-	Forecasts []NodeForecast
+	Forecasts []upgrade.Forecast
 	// Later is a forecast of the plans with which Fix continues. They are for showing only.
 	Later []*node.Plan
 

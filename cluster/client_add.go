@@ -173,8 +173,9 @@ func (r *addRun) checkSSHPorts(ctx context.Context) error {
 
 // makePlan calls the planner, and records in the plan where the new machines were reached.
 func (r *addRun) makePlan(newMachines []*node.Facts) (*node.Plan, error) {
-	spec := planner.AddWithDatabases(planner.AddSpec(r.spec), r.databases)
-	plan, err := planner.AddWith(spec, r.task.View, newMachines, r.key, r.handover)
+	spec := r.spec
+	spec.Databases = r.databases
+	plan, err := planner.Add(spec, r.task.View, newMachines, r.key, r.handover)
 	if len(r.keyRefusal) > 0 {
 		return nil, withKeyRefusal(problem.ProblemsOf(err), r.keyRefusal)
 	}

@@ -22,7 +22,7 @@ import (
 
 // ApplySpec is what apply was asked for.
 type ApplySpec struct {
-	File      *File
+	File      *desired.File
 	Prune     bool // remove the nodes and links that the file does not list
 	Restart   bool // allow changes that need a restart of corosync
 	CheckOnly bool // only compare: make no plans
@@ -35,12 +35,9 @@ type ApplySpec struct {
 	Review func(ctx context.Context, a *Application) (bool, error)
 }
 
-// Difference is one thing in which a cluster differs from its File.
-type Difference = desired.Difference
-
 // Application is the result of Apply. After an error, it has what was known until then.
 type Application struct {
-	Differences []Difference
+	Differences []desired.Difference
 	Plans       []*AppliedPlan // in the order in which they run
 	Diff        string         // of corosync.conf, from before the first plan to after the last
 	Warnings    problem.Problems
@@ -152,7 +149,7 @@ func (r *applyRun) awaitOthers(ctx context.Context, place *queue.Place) error {
 	case len(r.seeds) > 0:
 		return place.AwaitOthers(ctx, r.seeds)
 	}
-	return place.AwaitOthers(ctx, machine.Targets(desired.Specs(r.spec.File.inner.Nodes)))
+	return place.AwaitOthers(ctx, machine.Targets(desired.Specs(r.spec.File.Nodes)))
 }
 
 // readClusterOrMachines reads the cluster of the targets, or each machine if there is none yet.
@@ -168,7 +165,7 @@ func (c *Client) readClusterOrMachines(ctx context.Context, targets []node.PlanN
 
 func (c *Client) forecastApply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) (*apply.Result, error) {
 	return apply.Forecast(ctx, seeds, apply.Request{
-		File: s.File.inner, Accept: c.Accept,
+		File: s.File, Accept: c.Accept,
 		Options:   desired.Options{Prune: s.Prune, Restart: s.Restart, KeepResources: s.KeepResources, NoOutage: s.NoOutage},
 		CheckOnly: s.CheckOnly, PrepareFirst: c.PrepareFirst,
 		Connector: c.Connector, Reading: c.startReading, Reached: c.noteReached,

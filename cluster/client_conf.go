@@ -56,13 +56,8 @@ func (c *Client) syncConf(ctx context.Context, seeds []node.PlanNode, s planner.
 }
 
 // RestoreConf returns a running cluster to a corosync.conf that History lists, named by its
-// Label. restart allows changes that need a restart of corosync.
-func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label string, restart bool) (*Task, error) {
-	return c.RestoreConfWith(ctx, seeds, label, planner.ConfSpec{Restart: restart})
-}
-
-// RestoreConfWith is RestoreConf with the options of s. Its What, Edit and Text are ignored.
-func (c *Client) RestoreConfWith(ctx context.Context, seeds []node.PlanNode, label string, s planner.ConfSpec) (*Task, error) {
+// Label. The What, Edit and Text of s are ignored.
+func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label string, s planner.ConfSpec) (*Task, error) {
 	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
 		all, err := planner.History(ctx, v, nodes)
 		if err != nil {

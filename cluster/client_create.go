@@ -93,7 +93,7 @@ func (r *createRun) makeKey(context.Context) (err error) {
 // readWorkloads reads the Proxmox VE databases of the machines.
 func (r *createRun) readWorkloads(ctx context.Context) error {
 	databases := pve.ReadForJoin(ctx, nil, r.task.Facts, r.nodes)
-	r.spec = planner.CreateWithDatabases(r.spec, databases)
+	r.spec.Databases = databases
 	return nil
 }
 

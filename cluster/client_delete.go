@@ -22,8 +22,7 @@ type Removal struct {
 	// Warnings say why the key is still the old one, if a step after the removal failed and was undone.
 	Warnings problem.Problems
 	// LeftToDo lists what only the admin can do after Separate or Destroy.
-	LeftToDo  []string
-	LeftSteps []howto.Remedy // LeftToDo as data
+	LeftToDo []howto.Remedy
 }
 
 // Delete removes nodes from a running cluster. The remaining nodes then get a new authkey,
@@ -43,15 +42,7 @@ func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s planner.De
 }
 
 // Separate removes a node as Delete does, and sets aside what it remembers of the cluster.
-func (c *Client) Separate(ctx context.Context, seeds []node.PlanNode, name string) (*Removal, error) {
-	return c.SeparateWith(ctx, seeds, SeparateSpec{Node: name})
-}
-
-// SeparateSpec is what separate was asked for.
-type SeparateSpec = planner.SeparateSpec
-
-// SeparateWith is Separate with options.
-func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s SeparateSpec) (*Removal, error) {
+func (c *Client) Separate(ctx context.Context, seeds []node.PlanNode, s planner.SeparateSpec) (*Removal, error) {
 	r, err := c.remove(ctx, seeds, removeRun{names: []string{s.Node}, separates: true, makePlan: func(v *view.View) (*node.Plan, error) {
 		key, err := local.NewKey(node.KeySize)
 		if err != nil {
@@ -60,8 +51,7 @@ func (c *Client) SeparateWith(ctx context.Context, seeds []node.PlanNode, s Sepa
 		return planner.Separate(s, key, v)
 	}})
 	if r.Done || r.Committed {
-		r.LeftSteps = planner.LeftToDoBy(r.Nodes[0], r.View, c.complete)
-		r.LeftToDo = textsOf(r.LeftSteps)
+		r.LeftToDo = planner.LeftToDo(r.Nodes[0], r.View, c.complete)
 	}
 	return r, err
 }
@@ -151,12 +141,4 @@ func failedKeyChange(ctx context.Context, t *Task, err error) problem.Problems {
 	ps.AddUndone(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", howto.Tool("key", "rotate")),
 		"a step failed and was rolled back, so the authkey was not rotated even though %s", undone.CommitPoint)
 	return ps
-}
-
-func textsOf(remedies []howto.Remedy) []string {
-	var texts []string
-	for _, r := range remedies {
-		texts = append(texts, r.String())
-	}
-	return texts
 }

@@ -14,12 +14,9 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// DestroySpec is what destroy was asked for.
-type DestroySpec = planner.DestroySpec
-
 // Destroy takes a cluster apart. It stops all nodes, and leaves each as Separate does. The Nodes
 // of the result are those that it has cleaned up.
-func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s DestroySpec) (*Removal, error) {
+func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s planner.DestroySpec) (*Removal, error) {
 	t, err := c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
 		p, err := planner.Destroy(s, v)
 		if err == nil {
@@ -30,8 +27,7 @@ func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s DestroySp
 	r := &Removal{Task: t}
 	if t.Done {
 		r.Nodes = t.Plan.NodeNames()
-		r.LeftSteps = planner.LeftAfterDestroy(t.Plan, t.View, c.complete)
-		r.LeftToDo = textsOf(r.LeftSteps)
+		r.LeftToDo = planner.LeftAfterDestroy(t.Plan, t.View, c.complete)
 	}
 	return r, err
 }

@@ -26,7 +26,7 @@ func (c *Client) listImpact(ctx context.Context, t *Task, old *view.View) {
 	// Pacemaker does not say what is down until it has quorum and is idle.
 	before := status.CertainImpact(status.New(old).Impact)
 	isSettled := slices.ContainsFunc(view.StepActs(t.Plan), func(a node.Act) bool { return op.Means(op.AwaitsIdle, a.Ops...) })
-	if !slices.ContainsFunc(before, func(i Impact) bool { return isSettled || i.Kind != status.ImpactQuorum }) {
+	if !slices.ContainsFunc(before, func(i status.Impact) bool { return isSettled || i.Kind != status.ImpactQuorum }) {
 		return
 	}
 
@@ -34,8 +34,8 @@ func (c *Client) listImpact(ctx context.Context, t *Task, old *view.View) {
 	after := c.readImpact(ctx, t.Plan, old)
 	end(nil)
 
-	down := lists.Filter(status.CertainImpact(after), func(i Impact) bool {
-		wasDown := slices.ContainsFunc(before, func(was Impact) bool { return was.Kind == i.Kind && was.ID == i.ID })
+	down := lists.Filter(status.CertainImpact(after), func(i status.Impact) bool {
+		wasDown := slices.ContainsFunc(before, func(was status.Impact) bool { return was.Kind == i.Kind && was.ID == i.ID })
 		return wasDown || isSettled
 	})
 	if len(down) > 0 {
@@ -47,7 +47,7 @@ func (c *Client) listImpact(ctx context.Context, t *Task, old *view.View) {
 // mostImpact is how many things that are down a warning names.
 const mostImpact = 4
 
-func describeImpact(down []Impact) string {
+func describeImpact(down []status.Impact) string {
 	var messages []string
 	for _, i := range down[:min(len(down), mostImpact)] {
 		messages = append(messages, i.Message)
@@ -59,7 +59,7 @@ func describeImpact(down []Impact) string {
 }
 
 // readImpact returns what is down after a plan. It is nil if the plan has stopped the cluster, or if no node answers.
-func (c *Client) readImpact(ctx context.Context, p *node.Plan, old *view.View) []Impact {
+func (c *Client) readImpact(ctx context.Context, p *node.Plan, old *view.View) []status.Impact {
 	var seeds []node.PlanNode
 	for _, target := range p.Nodes {
 		if target.MovesTo.IsValid() {

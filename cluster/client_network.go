@@ -64,13 +64,10 @@ func (c *Client) Networks(ctx context.Context, seeds []node.PlanNode) (s *Networ
 	return s, err
 }
 
-// RenumberSpec is the request of Renumber. Its Moves are written as OLD=NEW, with two addresses or two networks.
-type RenumberSpec = network.Renumbering
-
 // Renumber gives nodes new IP addresses: on their interfaces, in corosync's links, in /etc/hosts and in Proxmox VE.
 // It refuses what would break a resource, a mount, the next boot or the login, unless Client.Accept covers it.
 // The notes of the plan name other places that have the old ones. AddressBook.NoteMoves follows the finished plan.
-func (c *Client) Renumber(ctx context.Context, seeds []node.PlanNode, s RenumberSpec) (*Task, error) {
+func (c *Client) Renumber(ctx context.Context, seeds []node.PlanNode, s network.Renumbering) (*Task, error) {
 	if err := s.Check(); err != nil {
 		return &Task{}, err
 	}

@@ -11,12 +11,9 @@ import (
 	"clusterctl/cluster/workload/pve"
 )
 
-// ParkSpec is what park was asked for.
-type ParkSpec = planner.ParkSpec
-
 // Park takes nodes out of service for long: they are drained, lose their votes, and corosync does not start there any more.
 // No other call connects to them, except Delete and Separate, and Start, which brings them back.
-func (c *Client) Park(ctx context.Context, seeds []node.PlanNode, s ParkSpec) (*Task, error) {
+func (c *Client) Park(ctx context.Context, seeds []node.PlanNode, s planner.ParkSpec) (*Task, error) {
 	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
 		guests, err := pve.ReadInventory(ctx, v, nodes)
 		if err != nil {

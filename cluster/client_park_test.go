@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -30,7 +31,7 @@ func newParkedCluster(t *testing.T, size int, edit func(*corosyncconf.File) erro
 	t.Helper()
 	w := clustertest.Running(t, size, size+1, edit)
 	p := parkedCluster{w, &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}, SkipReachTest: true}, t}
-	p.must(p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: parked}))
+	p.must(p.c.Park(t.Context(), fromN1, planner.ParkSpec{Nodes: parked}))
 	return p
 }
 
@@ -129,7 +130,7 @@ func (p parkedCluster) export() string {
 
 func (p parkedCluster) hasNoDrift(text string) {
 	p.t.Helper()
-	file, err := cluster.ParseFile("prod.yaml", []byte(text))
+	file, err := desired.Parse("prod.yaml", []byte(text))
 	p.must(nil, err)
 	a, err := p.c.Apply(p.t.Context(), fromN1, cluster.ApplySpec{File: file, Prune: true, CheckOnly: true})
 	if err != nil || len(a.Differences) > 0 {
@@ -143,7 +144,7 @@ func TestApplyDoesNotCountAParkedNode(t *testing.T) {
 		p := newParkedCluster(t, size, nil, last)
 		p.must(p.start(last))
 		before := p.export()
-		p.must(p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: []string{last}}))
+		p.must(p.c.Park(t.Context(), fromN1, planner.ParkSpec{Nodes: []string{last}}))
 		p.hasNoDrift(before)
 		whileParked := p.export()
 		p.must(p.start(last))
@@ -197,7 +198,7 @@ func TestANewNodeDoesNotGetTheIDOfAParkedOne(t *testing.T) {
 func TestRefusalsAroundAParkedNodeChangeNothing(t *testing.T) {
 	park := func(names ...string) func(parkedCluster) (any, error) {
 		return func(p parkedCluster) (any, error) {
-			return p.c.Park(p.t.Context(), fromN1, cluster.ParkSpec{Nodes: names})
+			return p.c.Park(p.t.Context(), fromN1, planner.ParkSpec{Nodes: names})
 		}
 	}
 	start := func(names ...string) func(parkedCluster) (any, error) {
@@ -205,7 +206,7 @@ func TestRefusalsAroundAParkedNodeChangeNothing(t *testing.T) {
 	}
 	rename := func(from, to string) func(parkedCluster) (any, error) {
 		return func(p parkedCluster) (any, error) {
-			return p.c.Rename(p.t.Context(), fromN1, cluster.RenameSpec{Node: from, Name: to})
+			return p.c.Rename(p.t.Context(), fromN1, planner.RenameSpec{Node: from, Name: to})
 		}
 	}
 	editRecord := func(key, value string) func(parkedCluster) {
@@ -267,7 +268,7 @@ func TestRefusalsAroundAParkedNodeChangeNothing(t *testing.T) {
 
 func TestToParkAParkedNodeChangesNothing(t *testing.T) {
 	p := newParkedCluster(t, 4, nil, "n4")
-	if task, err := p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: []string{"n4"}}); err != nil || task.Done {
+	if task, err := p.c.Park(t.Context(), fromN1, planner.ParkSpec{Nodes: []string{"n4"}}); err != nil || task.Done {
 		t.Errorf("%v, done: %t", err, task.Done)
 	}
 }
@@ -276,7 +277,7 @@ func TestToParkAParkedNodeChangesNothing(t *testing.T) {
 func TestParkDoesNotOfferForceWithoutQuorum(t *testing.T) {
 	p := newParkedCluster(t, 5, nil, "n5")
 	p.Lose("n3", "n4")
-	_, err := p.c.Park(t.Context(), fromN1, cluster.ParkSpec{Nodes: []string{"n1"}})
+	_, err := p.c.Park(t.Context(), fromN1, planner.ParkSpec{Nodes: []string{"n1"}})
 	found := problem.ProblemsOf(err)
 	i := slices.IndexFunc(found, func(f problem.Problem) bool { return f.Code == problem.CodeNotQuorate })
 	if i < 0 || strings.Contains(found[i].Remedy.String(), "--force") {

@@ -11,6 +11,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/desired"
+	"clusterctl/cluster/change/invite"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -322,7 +324,7 @@ func TestInviteWaits(t *testing.T) {
 		c.LockTimeout = time.Minute
 		hold(t, w, "n2", 10*time.Second)
 		start := time.Now()
-		_, err := c.Invite(t.Context(), fromN1, &cluster.Invitation{}, nil, true) // simulated nodes have no sshd
+		_, err := c.Invite(t.Context(), fromN1, &invite.Invitation{}, nil, true) // simulated nodes have no sshd
 		if waited := time.Since(start); waited < 10*time.Second || waited >= c.LockTimeout {
 			t.Errorf("after %s: %v", waited, err)
 		}
@@ -331,7 +333,7 @@ func TestInviteWaits(t *testing.T) {
 
 func TestApplyPlansAnewWhenItsTurnComes(t *testing.T) {
 	const text = "cluster: prod\nnodes: {n1: {}, n2: {}, n3: {}, n4: {}}\nconf:\n  totem.token: 5000\n"
-	file, err := cluster.ParseFile("file", []byte(text))
+	file, err := desired.Parse("file", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}

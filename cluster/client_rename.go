@@ -12,12 +12,9 @@ import (
 	"clusterctl/ssh"
 )
 
-// RenameSpec is what rename was asked for.
-type RenameSpec = planner.RenameSpec
-
 // Rename gives a node another name: as its host name, in /etc/hosts on all nodes, and in corosync, Pacemaker and
 // Proxmox VE. It also finishes a rename that was begun by hand.
-func (c *Client) Rename(ctx context.Context, seeds []node.PlanNode, s RenameSpec) (*Task, error) {
+func (c *Client) Rename(ctx context.Context, seeds []node.PlanNode, s planner.RenameSpec) (*Task, error) {
 	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
 		survey, err := planner.SurveyNames(ctx, s, v, nodes)
 		if err != nil {

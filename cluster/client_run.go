@@ -212,7 +212,7 @@ func (c *Client) executeTask(ctx context.Context, t *Task, nodes map[string]node
 	return err
 }
 
-// runPlan hands a plan to operation.Executor.Run. Other programs can set Client.Execute instead; clusterctl does not.
+// runPlan hands a plan to operation.Executor.Run, or to Client.Execute if that is set.
 func (c *Client) runPlan(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 	if c.Execute != nil {
 		return c.Execute(ctx, p, nodes)

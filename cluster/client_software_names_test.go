@@ -53,7 +53,7 @@ func TestPlansNameOnlySoftwareThatTheClusterHas(t *testing.T) {
 	must(c.ChangeConf(ctx, fromN1, clustertest.StopsAll))
 	must(c.ChangeConf(ctx, fromN1, clustertest.RestartsEach))
 	must(c.RotateKey(ctx, fromN1, nil))
-	must(c.Park(ctx, fromN1, cluster.ParkSpec{Nodes: n4}))
-	must(c.Rename(ctx, fromN1, cluster.RenameSpec{Node: "n4", Name: "db4"}))
-	must(c.Destroy(ctx, fromN1, cluster.DestroySpec{Name: "prod"}))
+	must(c.Park(ctx, fromN1, planner.ParkSpec{Nodes: n4}))
+	must(c.Rename(ctx, fromN1, planner.RenameSpec{Node: "n4", Name: "db4"}))
+	must(c.Destroy(ctx, fromN1, planner.DestroySpec{Name: "prod"}))
 }

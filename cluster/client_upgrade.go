@@ -14,33 +14,21 @@ import (
 	"clusterctl/cluster/problem"
 )
 
-// RollingSpec is what Upgrade or Reboot was asked for.
-type RollingSpec = upgrade.Spec
-
-// NodeForecast is what Upgrade or Reboot does to one node.
-type NodeForecast = upgrade.Forecast
-
-// The moments at which Client.Hook runs, if RollingSpec.Hooks has them.
-const (
-	BeforeEach = upgrade.BeforeEach
-	AfterEach  = upgrade.AfterEach
-)
-
 // Upgrade updates the packages of one node after the other, and reboots those that need it. It
 // refreshes their package lists before Approve. A failure leaves the operation open for Resume or Undo.
-func (c *Client) Upgrade(ctx context.Context, seeds []node.PlanNode, s RollingSpec) (*Task, error) {
+func (c *Client) Upgrade(ctx context.Context, seeds []node.PlanNode, s upgrade.Spec) (*Task, error) {
 	return c.takeTurns(ctx, seeds, s, "upgrade", upgrade.Upgrade)
 }
 
 // Reboot is Upgrade without packages.
-func (c *Client) Reboot(ctx context.Context, seeds []node.PlanNode, s RollingSpec) (*Task, error) {
+func (c *Client) Reboot(ctx context.Context, seeds []node.PlanNode, s upgrade.Spec) (*Task, error) {
 	return c.takeTurns(ctx, seeds, s, "reboot", upgrade.Reboot)
 }
 
-type turnPlanner func(RollingSpec, *view.View, []*view.Node, upgrade.Surveys) (*node.Plan, []NodeForecast, error)
+type turnPlanner func(upgrade.Spec, *view.View, []*view.Node, upgrade.Surveys) (*node.Plan, []upgrade.Forecast, error)
 
 func (c *Client) takeTurns(
-	ctx context.Context, seeds []node.PlanNode, s RollingSpec, verb string, plan turnPlanner,
+	ctx context.Context, seeds []node.PlanNode, s upgrade.Spec, verb string, plan turnPlanner,
 ) (*Task, error) {
 	return c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
 		chosen, err := upgrade.Choose(s, t.View, verb)
@@ -96,26 +84,9 @@ func surveyForStop(
 	return chosen, surveys, err
 }
 
-// OKToStop returns the reasons why the cluster, or what it runs, cannot do without these nodes
-// now. Without reasons they may stop. It changes nothing, and reserves nothing.
-func (c *Client) OKToStop(ctx context.Context, seeds []node.PlanNode, names []string) (problem.Problems, error) {
-	return c.OKToStopWith(ctx, seeds, planner.ServiceSpec{Nodes: names})
-}
-
-// OKToStopWith is OKToStop for the Nodes of a request. With Migrate, guests that could migrate are no reason.
-func (c *Client) OKToStopWith(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (problem.Problems, error) {
-	answer, err := c.AskToStop(ctx, seeds, s)
-	if err != nil {
-		return nil, err
-	}
-	return answer.Reasons, nil
-}
-
-// StopAnswer is the answer of AskToStop.
-type StopAnswer = verdict.Answer
-
-// AskToStop is OKToStopWith, and also says what a yes rests on.
-func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*StopAnswer, error) {
+// AskToStop says whether the cluster, and what it runs, can do without the Nodes of a request now. With Migrate,
+// guests that could migrate are no reason against it. It changes nothing, and reserves nothing.
+func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*verdict.Answer, error) {
 	t := &Task{}
 	nodes, err := c.readCluster(ctx, t, seeds)
 	if err != nil {

@@ -25,45 +25,8 @@
 //   - A Problem is one thing that is wrong with a request, a node or a cluster. It has
 //     a code, a message and a remedy.
 //
-// # Where things are
-//
-//	client*.go check.go doctor.go    the calls of a Client, with the other files that are named after a command
-//	types.go                         its requests and results
-//	requests.go results.go           functions to make requests and to read results
-//	connector.go                     the Connector, by which a Client reaches nodes
-//	address_book.go                  the clusters that an account knows
-//	local.go                         the machine that runs the program
-//	released.go                      names that are kept for compatibility; new code does not use them
-//
-// The rest is in the packages below internal, one for each subject:
-//
-//	report        the HTML report
-//	metrics       the status for Prometheus
-//	apply         all plans for a cluster file
-//	desired       cluster files for apply and export
-//	connect       dials nodes, directly or through a member, and finds their cluster
-//	events        what happened, from the logs of all nodes
-//	upgrade       rolling upgrades, reboots and shutdowns
-//	invite        invitations for new machines
-//	prepare       packages and open ports
-//	doctor        causes of problems, their order, and repairs
-//	network       the nodes' own networks
-//	netcheck      measures the network between nodes
-//	planner       the plans for members, services, corosync.conf, links, the key and the quorum device
-//	status        the state of a cluster and its problems; compares the nodes' corosync.conf
-//	verdict       whether nodes may stop
-//	outofservice  the order in which a node goes down and comes back
-//	companion     what the services beside corosync need when a node joins or leaves
-//	pacemaker     Pacemaker, sbd and dlm
-//	pve           Proxmox VE's HA and pmxcfs
-//	machine       whether a machine can become a node
-//	view          a cluster as it was found: partitions, votes, preconditions
-//	contacts      the ssh_config files of known clusters
-//	local         corosync, names and key files on this machine
-//
-// Three more packages are public. Package operation carries plans out. Package node has the facts,
-// the journal and the shell of one machine, and plans as data; its comment lists what is written on
-// a node. Package problem has codes, messages and remedies.
+// This package only runs the phases of each task: connect, plan, approve and execute. The work is done by the packages
+// below it, which docs/dev/architecture.md lists. Only the names that the examples show stay the same in later releases.
 //
 // Planning is pure: a planner takes values, and returns a Plan or all the Problems at once.
 // The Executor carries a Plan out over the Node interface, which package node implements for

@@ -19,24 +19,13 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// Diagnose examines the cluster and returns what is wrong with it, the most likely cause first.
-func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) ([]doctor.Cause, error) {
-	e, err := c.examine(ctx, seeds)
-	if err != nil {
-		return nil, err
-	}
-	defer connect.CloseAll(e.nodes)
-	e.forecastFailures(ctx)
-	return doctor.ForOutput(e.causes, c.complete), context.Cause(ctx)
-}
-
 // Diagnosis is what is wrong with a cluster now, and what may go wrong again.
 type Diagnosis struct {
-	Impact []Impact     // what is down for a client
-	Repair howto.Remedy // one sequence of steps for the causes that are errors
+	Impact []status.Impact // what is down for a client
+	Repair howto.Remedy    // one sequence of steps for the causes that are errors
 
-	Causes    []doctor.Cause // the most likely first
-	Incidents []Incident     // of the last 24 hours, if they are still going on, or are over and can come back
+	Causes    []doctor.Cause    // the most likely first
+	Incidents []events.Incident // of the last 24 hours, if they are still going on, or are over and can come back
 
 	// Notes are the failures that the cluster does not survive, for a reason that may be on purpose or is not known.
 	// Those that need checking come first.
@@ -47,15 +36,12 @@ type Diagnosis struct {
 	Basis string
 }
 
-// Impact is something that is down for a client of the cluster, such as a resource or a guest.
-type Impact = status.Impact
-
-// logTimeout is how long DiagnoseWithPast waits for the logs.
+// logTimeout is how long Diagnose waits for the logs.
 const logTimeout = 2 * time.Second
 
-// DiagnoseWithPast is Diagnose, and also reads the logs of the last day. If they take more than two seconds to read,
+// Diagnose examines the cluster, and reads the logs of the last day. If they take more than two seconds to read,
 // or cannot be read, there are no incidents.
-func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*Diagnosis, error) {
+func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) (*Diagnosis, error) {
 	e, err := c.examine(ctx, seeds)
 	if err != nil {
 		return nil, err
@@ -71,7 +57,7 @@ func (c *Client) DiagnoseWithPast(ctx context.Context, seeds []node.PlanNode) (*
 	defer cancel()
 	if h, err := events.Read(ctx, e.view, e.nodes, events.Spec{}); err == nil {
 		h.CompleteCommands(c.complete)
-		d.Incidents = lists.Filter(h.Incidents, func(i Incident) bool { return i.CanRecur() || events.IsLastingFault(i) })
+		d.Incidents = lists.Filter(h.Incidents, func(i events.Incident) bool { return i.CanRecur() || events.IsLastingFault(i) })
 	}
 	return d, nil
 }

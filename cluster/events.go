@@ -11,26 +11,11 @@ import (
 	"clusterctl/internal/poll"
 )
 
-// EventsSpec says which part of the past Events reports.
-type EventsSpec = events.Spec
-
-// EventHistory is what the logs of the nodes say about a period. Its JSON is that of `events -o json`.
-type EventHistory = events.History
-
-// Incident is something that went wrong or changed the cluster, with its cause.
-type Incident = events.Incident
-
-// Event is one line of a node's log that matters to the cluster.
-type Event = events.Event
-
-// Gap is a period for which a node's log could not be read.
-type Gap = events.Gap
-
 // Events reports what has happened in the cluster of the seeds. It fails if no node's log can be read.
-func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec) (*EventHistory, error) {
+func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s events.Spec) (*events.History, error) {
 	end := c.startReading("read the logs")
 	v, nodes, err := c.Connector.Fresh().ReadClusterEvenIfBroken(ctx, seeds)
-	var h *EventHistory
+	var h *events.History
 	if err == nil {
 		defer connect.CloseAll(nodes)
 		v.EachReached(c.noteReached)
@@ -45,12 +30,9 @@ func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s EventsSpec
 	return h, nil
 }
 
-// LogFiles names log files, folders or archives that are read in place of a cluster.
-type LogFiles = events.Files
-
 // EventsFromFiles is Events for logs in files. It connects to no node, and writes nothing. The zero times of s stand for
 // all of the files' time. It fails if a path cannot be opened, or if the files exceed a limit or have no log.
-func (c *Client) EventsFromFiles(ctx context.Context, files LogFiles, s EventsSpec) (*EventHistory, error) {
+func (c *Client) EventsFromFiles(ctx context.Context, files events.Files, s events.Spec) (*events.History, error) {
 	b, err := events.ReadFiles(ctx, files, s)
 	if err != nil {
 		return nil, err
@@ -62,7 +44,7 @@ func (c *Client) EventsFromFiles(ctx context.Context, files LogFiles, s EventsSp
 // FollowEvents calls notify with the events since s.Since. Then it calls notify every two seconds with the new events,
 // even if there are none. It reconnects to nodes that were unreachable. It returns when ctx ends, when notify fails, or
 // if the first attempt can read no log.
-func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s EventsSpec, notify func(*EventHistory) error) error {
+func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s events.Spec, notify func(*events.History) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
@@ -90,7 +72,7 @@ func (c *Client) FollowEvents(ctx context.Context, seeds []node.PlanNode, s Even
 }
 
 func (c *Client) reportNext(
-	ctx context.Context, f *events.Follower, v *view.View, nodes map[string]node.Node, notify func(*EventHistory) error,
+	ctx context.Context, f *events.Follower, v *view.View, nodes map[string]node.Node, notify func(*events.History) error,
 ) error {
 	h, err := f.Next(ctx, v, nodes)
 	connect.CloseAll(nodes)

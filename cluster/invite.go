@@ -19,13 +19,10 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// Invitation lets one new machine join a cluster, by a line that is pasted there.
-type Invitation = invite.Invitation
-
 // Invite makes an invitation to the cluster of the seeds, and returns the line that joins
 // the new machine. All members must answer. p is the clusterctl that the host runs then.
 // With dryRun it only checks whether the members could do it.
-func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitation, p *netcheck.Program, dryRun bool) (line string, err error) {
+func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *invite.Invitation, p *netcheck.Program, dryRun bool) (line string, err error) {
 	_, err = c.queued(ctx, queueSpec{seeds: seeds}, func(t *Task, nodes map[string]node.Node) (err error) {
 		line, err = c.invite(ctx, t, nodes, inv, p, dryRun)
 		return err
@@ -34,7 +31,7 @@ func (c *Client) Invite(ctx context.Context, seeds []node.PlanNode, inv *Invitat
 }
 
 func (c *Client) invite(
-	ctx context.Context, t *Task, nodes map[string]node.Node, inv *Invitation, p *netcheck.Program, dryRun bool,
+	ctx context.Context, t *Task, nodes map[string]node.Node, inv *invite.Invitation, p *netcheck.Program, dryRun bool,
 ) (string, error) {
 	logins, err := invite.ReadLogins(ctx, t.View, nodes)
 	inv.ID = strings.ToLower(rand.Text()[:10])
@@ -55,7 +52,7 @@ func (c *Client) invite(
 
 // Invitations returns the open invitations to the cluster of the seeds: those for a node as it
 // was named to Invite, or all if forNode is "". With end, it ends them.
-func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode string, end bool) ([]Invitation, error) {
+func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode string, end bool) ([]invite.Invitation, error) {
 	t := &Task{}
 	nodes, err := c.readCluster(ctx, t, seeds)
 	if err != nil {
@@ -145,7 +142,7 @@ func (c *Client) addInvited(ctx context.Context, seeds []node.PlanNode, guest ma
 
 // endInvitation removes an invitation from the members, over new connections. A member that
 // does not answer removes it when it expires.
-func (c *Client) endInvitation(ctx context.Context, inv *Invitation, v *view.View) error {
+func (c *Client) endInvitation(ctx context.Context, inv *invite.Invitation, v *view.View) error {
 	nodes, _ := c.Connector.All(ctx, seedsOf(v))
 	defer connect.CloseAll(nodes)
 	return invite.End(ctx, inv, nodes)

@@ -52,7 +52,7 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 
 // MakeReportFromFiles is MakeReport for logs in files. The page has the incidents, and the corosync.conf that is among the
 // files. The zero times of s stand for all of their time. It fails as EventsFromFiles does.
-func (c *Client) MakeReportFromFiles(ctx context.Context, files LogFiles, s ReportSpec) (*ReportPage, error) {
+func (c *Client) MakeReportFromFiles(ctx context.Context, files events.Files, s ReportSpec) (*ReportPage, error) {
 	b, err := events.ReadFiles(ctx, files, events.Spec{Since: s.Since, Until: s.Until, All: true})
 	if err != nil {
 		return nil, err

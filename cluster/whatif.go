@@ -30,16 +30,10 @@ func (s FailureSpec) parse() ([]whatif.Failure, error) {
 	return []whatif.Failure{f}, err
 }
 
-// FailureOutcome is what one failure does to a cluster.
-type FailureOutcome = whatif.Outcome
-
-// FailureRow is the outcome of one failure or of several, in words.
-type FailureRow = whatif.Row
-
 // FailureForecast is the answer of WhatIf.
 type FailureForecast struct {
-	Outcomes []FailureOutcome
-	Rows     []FailureRow // equal outcomes share one
+	Outcomes []whatif.Outcome
+	Rows     []whatif.Row // equal outcomes share one
 	Basis    string       // what the outcomes rest on, and what was not tested
 }
 

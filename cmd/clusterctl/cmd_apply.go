@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -89,7 +91,7 @@ func (o *applyOptions) run(c *cobra.Command, list []string) error {
 	if err != nil {
 		return err
 	}
-	o.spec.File, err = unlessInterrupted(c.Context(), func() (*cluster.File, error) { return cluster.ParseFile(displayName(list[0]), data) })
+	o.spec.File, err = unlessInterrupted(c.Context(), func() (*desired.File, error) { return desired.Parse(displayName(list[0]), data) })
 	if err != nil {
 		return err
 	}
@@ -106,20 +108,20 @@ func (o *applyOptions) run(c *cobra.Command, list []string) error {
 
 // applySeeds is seeds for a cluster file. Without flags, there are none: the file's nodes are used,
 // and reached as this account knows them.
-func (o *applyOptions) applySeeds(ctx context.Context, f *cluster.File) (*connect.Connector, []node.PlanNode, error) {
+func (o *applyOptions) applySeeds(ctx context.Context, f *desired.File) (*connect.Connector, []node.PlanNode, error) {
 	known, _ := o.target.contacts().Clusters() // without the list, the nodes are dialled by their names
-	isKnown := slices.Contains(known, f.Cluster())
-	if !o.target.isNamed() && !f.HasNodes() && isKnown {
-		o.target.cluster = f.Cluster()
+	isKnown := slices.Contains(known, f.Cluster)
+	if !o.target.isNamed() && len(f.Nodes) == 0 && isKnown {
+		o.target.cluster = f.Cluster
 	}
-	isChosen := o.target.host != "" || o.target.cluster != "" && (isKnown || o.target.cluster != f.Cluster())
-	if isChosen || !f.HasNodes() {
+	isChosen := o.target.host != "" || o.target.cluster != "" && (isKnown || o.target.cluster != f.Cluster)
+	if isChosen || len(f.Nodes) == 0 {
 		return o.conns.seeds(ctx)
 	}
 	var sshConfigs []string
 	if isKnown {
-		o.target.cluster, sshConfigs = f.Cluster(), []string{o.target.contacts().Path(f.Cluster())} // remedies name it with -c
-		o.target.useSavedSudo(f.Cluster())
+		o.target.cluster, sshConfigs = f.Cluster, []string{o.target.contacts().Path(f.Cluster)} // remedies name it with -c
+		o.target.useSavedSudo(f.Cluster)
 	}
 	conn, err := o.conns.connector(ctx, sshConfigs...)
 	return conn, nil, err
@@ -144,7 +146,7 @@ func (o *applyOptions) applyOver(ctx context.Context, conn *connect.Connector, s
 	client.PrepareFirst = o.prepare
 	client.Reached = func(name, address string) {
 		o.target.noteAddress(name, address)
-		if !o.target.isNamed() && o.spec.File.HasNodes() { // remedies name the first member that answers
+		if !o.target.isNamed() && len(o.spec.File.Nodes) > 0 { // remedies name the first member that answers
 			o.target.host = o.target.hostFor(name)
 		}
 	}
@@ -251,7 +253,7 @@ func (o *applyOptions) printApplication(w io.Writer, all *cluster.Application) {
 }
 
 func (o *applyOptions) printApplied(all *cluster.Application) (err error) {
-	name := theCluster(o.spec.File.Cluster())
+	name := theCluster(o.spec.File.Cluster)
 	switch {
 	case o.ui.json():
 		err = o.ui.printJSON(o.applyJSON(all))
@@ -277,7 +279,7 @@ type applyDocument struct {
 	Changed     bool                 `json:"changed"`
 	Cluster     string               `json:"cluster"`
 	Diff        string               `json:"diff"`
-	Differences []cluster.Difference `json:"differences"`    // before the command
+	Differences []desired.Difference `json:"differences"`    // before the command
 	Plan        *planJSON            `json:"plan,omitempty"` // with --dry-run: all plans as one, as other commands print it
 	Plans       []appliedPlanJSON    `json:"plans"`
 	Schema      schemaVersion        `json:"schema"`
@@ -293,7 +295,7 @@ type appliedPlanJSON struct {
 
 func (o *applyOptions) applyJSON(all *cluster.Application) applyDocument {
 	doc := applyDocument{
-		Cluster: o.spec.File.Cluster(), Diff: all.Diff, Differences: append([]cluster.Difference{}, all.Differences...),
+		Cluster: o.spec.File.Cluster, Diff: all.Diff, Differences: append([]desired.Difference{}, all.Differences...),
 		Plans: []appliedPlanJSON{}, Warnings: o.warningsOf(all).WithCommands(o.ui.complete),
 	}
 	for _, p := range all.Plans {
@@ -399,13 +401,13 @@ func (o *exportOptions) exportConf(ctx context.Context) error {
 	if r != corosyncconf.V31 && !o.ui.json() {
 		fmt.Fprintf(o.ui.Out, "# for corosync %s\n", r)
 	}
-	return o.printClusterFile(cluster.ExportConf(conf.File, r))
+	return o.printClusterFile(desired.Export(desired.Source{Conf: conf.File, Target: corosyncconf.Target{Release: r}}))
 }
 
-func (o *exportOptions) printClusterFile(f *cluster.File, warnings problem.Problems) error {
+func (o *exportOptions) printClusterFile(f *desired.File, warnings problem.Problems) error {
 	o.ui.printProblems(warnings)
 	if o.ui.json() {
-		return o.ui.printJSON(f)
+		return o.ui.printJSON(json.RawMessage(f.JSON()))
 	}
 	text, err := f.YAML()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/sim"
@@ -23,7 +24,7 @@ func applyIn(t *testing.T, w *sim.World, dryRun bool, text string, s cluster.App
 	defer out.Close()
 	sh := testShared(Env{Out: out, Err: out, LookupEnv: os.LookupEnv})
 	sh.ui.quiet, sh.runner.dryRun, sh.prompt.dryRun = true, dryRun, dryRun
-	if s.File, err = cluster.ParseFile("f", []byte(text)); err != nil {
+	if s.File, err = desired.Parse("f", []byte(text)); err != nil {
 		t.Fatal(err)
 	}
 	o := &applyOptions{inv: sh.inv, ui: sh.ui, prompt: sh.prompt, target: sh.target, conns: sh.conns, runner: sh.runner, spec: s}

@@ -122,7 +122,7 @@ func (o *confRestoreOptions) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	restore := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
-		return client.RestoreConfWith(ctx, seeds, args[0], o.confSpec())
+		return client.RestoreConf(ctx, seeds, args[0], o.confSpec())
 	}
 	return o.runner.runConfChange(c.Context(), restore, describeNewConf, func(t *cluster.Task) string {
 		return fmt.Sprintf("Restore corosync.conf version %s on cluster %s?", args[0], t.Plan.Cluster)

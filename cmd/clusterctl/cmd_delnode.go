@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 )
 
@@ -185,7 +186,7 @@ type separateOptions struct {
 	ui     *console
 	prompt *prompter
 	runner *taskRunner
-	spec   cluster.SeparateSpec
+	spec   planner.SeparateSpec
 }
 
 func separateCmd(sh *shared) *cobra.Command {
@@ -229,7 +230,7 @@ func (o *separateOptions) run(c *cobra.Command, args []string) error {
 	}
 	o.spec.Node = args[0]
 
-	r, err := removeNodes(c.Context(), o.runner, (*cluster.Client).SeparateWith, o.spec, func(t *cluster.Task) string {
+	r, err := removeNodes(c.Context(), o.runner, (*cluster.Client).Separate, o.spec, func(t *cluster.Task) string {
 		risk := ""
 		if o.spec.Force {
 			risk = ", " + forcedRisks(t.View)
@@ -242,12 +243,12 @@ func (o *separateOptions) run(c *cobra.Command, args []string) error {
 	}
 	if o.ui.json() {
 		return o.ui.printJSON(separateDocument{
-			Cluster: r.Plan.Cluster, Node: r.Nodes[0], Changed: true, NewKey: r.KeyChanged, Left: r.LeftToDo,
+			Cluster: r.Plan.Cluster, Node: r.Nodes[0], Changed: true, NewKey: r.KeyChanged, Left: textsOf(r.LeftToDo),
 		})
 	}
 	fmt.Fprintf(o.ui.messages(), "removed %s from %s; %[1]s is now a standalone machine\nRemaining manual steps:\n",
 		r.Nodes[0], theCluster(r.Plan.Cluster))
-	for _, l := range r.LeftSteps {
+	for _, l := range r.LeftToDo {
 		fmt.Fprint(o.ui.Out, o.ui.Remedy("  ", l))
 	}
 	return nil
@@ -268,7 +269,7 @@ type destroyOptions struct {
 	target *clusterTarget
 	conns  *connections
 	runner *taskRunner
-	spec   cluster.DestroySpec
+	spec   planner.DestroySpec
 }
 
 func destroyCmd(sh *shared) *cobra.Command {
@@ -323,13 +324,13 @@ func (o *destroyOptions) run(c *cobra.Command, args []string) error {
 	}
 	o.conns.forgetDestroyed(o.runner.conn, r.Plan)
 	if o.ui.json() {
-		return o.ui.printJSON(destroyDocument{Cluster: r.Plan.Cluster, Nodes: r.Nodes, Changed: true, Left: r.LeftToDo})
+		return o.ui.printJSON(destroyDocument{Cluster: r.Plan.Cluster, Nodes: r.Nodes, Changed: true, Left: textsOf(r.LeftToDo)})
 	}
 	text := fmt.Sprintf("destroyed %s on %s\nRemaining manual steps:\n", theCluster(r.Plan.Cluster), problem.NamesOrCount(r.Nodes))
 	if err := o.ui.printText(text); err != nil {
 		return err
 	}
-	for _, l := range r.LeftSteps {
+	for _, l := range r.LeftToDo {
 		fmt.Fprint(o.ui.Out, o.ui.Remedy("  ", l))
 	}
 	return nil
@@ -338,4 +339,12 @@ func (o *destroyOptions) run(c *cobra.Command, args []string) error {
 func destroyQuestion(t *cluster.Task) string {
 	return fmt.Sprintf("This will stop corosync and all dependent services on %s, and rename the cluster's files to .bak. Destroy %s?",
 		problem.NamesOrCount(t.Plan.NodeNames()), theCluster(t.Plan.Cluster))
+}
+
+func textsOf(remedies []howto.Remedy) []string {
+	var texts []string
+	for _, r := range remedies {
+		texts = append(texts, r.String())
+	}
+	return texts
 }

@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -86,7 +88,7 @@ incidents.`,
 }
 
 func (o *doctorOptions) run(c *cobra.Command, _ []string) error {
-	call := (*cluster.Client).DiagnoseWithPast
+	call := (*cluster.Client).Diagnose
 	if o.fix {
 		if err := o.prompt.canAsk("doctor --fix"); err != nil {
 			return err
@@ -118,7 +120,7 @@ func (o *doctorOptions) printDiagnosis(d *cluster.Diagnosis) error {
 
 func newDoctorDocument(d *cluster.Diagnosis) doctorDocument {
 	doc := doctorDocument{Health: headlineOf(d).health, Causes: d.Causes, Basis: d.Basis, Incidents: d.Incidents}
-	doc.Impact, doc.Repair = append([]cluster.Impact{}, d.Impact...), d.Repair
+	doc.Impact, doc.Repair = append([]status.Impact{}, d.Impact...), d.Repair
 	for _, note := range d.Notes {
 		doc.Notes = append(doc.Notes, noteJSON{Document: note.Document(), IsLimit: slices.Contains(d.Limits, note)})
 	}
@@ -284,7 +286,7 @@ func headlineOf(d *cluster.Diagnosis) headline {
 		return check("the cluster needs attention: failover may not work")
 	case len(d.Causes) > 0:
 		return check("the cluster needs attention: there are warnings")
-	case slices.ContainsFunc(d.Incidents, func(i cluster.Incident) bool { return i.Ongoing }):
+	case slices.ContainsFunc(d.Incidents, func(i events.Incident) bool { return i.Ongoing }):
 		return check("the cluster needs attention: the logs show an ongoing problem")
 	}
 	return headline{healthy, cli.OK, "the cluster is healthy"}

@@ -143,7 +143,7 @@ type parkOptions struct {
 	ui     *console
 	prompt *prompter
 	runner *taskRunner
-	spec   cluster.ParkSpec
+	spec   planner.ParkSpec
 }
 
 func parkCmd(sh *shared) *cobra.Command {

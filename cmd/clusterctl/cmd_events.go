@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -128,17 +129,17 @@ func checkLogFiles(c *cobra.Command, files []string) error {
 
 // callOnFiles is callCluster for log files.
 func callOnFiles[R any](
-	ctx context.Context, runner *taskRunner, paths []string, call func(context.Context, *cluster.Client, cluster.LogFiles) (R, error),
+	ctx context.Context, runner *taskRunner, paths []string, call func(context.Context, *cluster.Client, events.Files) (R, error),
 ) (R, error) {
 	ctx, cancel := runner.commandContext(ctx)
 	defer cancel()
 	return unlessInterrupted(ctx, func() (R, error) {
-		return call(ctx, &cluster.Client{Complete: runner.ui.complete}, cluster.LogFiles{Paths: paths, Stdin: runner.env.In})
+		return call(ctx, &cluster.Client{Complete: runner.ui.complete}, events.Files{Paths: paths, Stdin: runner.env.In})
 	})
 }
 
 // eventsPeriod reads --since and --until. Without --since, the period is the 24 hours before --until.
-func eventsPeriod(since, until string, hasSince bool, now time.Time) (s cluster.EventsSpec, err error) {
+func eventsPeriod(since, until string, hasSince bool, now time.Time) (s events.Spec, err error) {
 	if until != "" {
 		if s.Until, err = parseMoment("--until", until, now); err != nil {
 			return s, err
@@ -162,30 +163,30 @@ func eventsPeriod(since, until string, hasSince bool, now time.Time) (s cluster.
 // eventsDocument is the result of events.
 type eventsDocument struct {
 	Schema schemaVersion `json:"schema"`
-	cluster.EventHistory
+	events.History
 }
 
-func (o *eventsOptions) readEvents(ctx context.Context, s cluster.EventsSpec) (*cluster.EventHistory, error) {
+func (o *eventsOptions) readEvents(ctx context.Context, s events.Spec) (*events.History, error) {
 	if len(o.files) > 0 {
-		return callOnFiles(ctx, o.runner, o.files, func(ctx context.Context, c *cluster.Client, logs cluster.LogFiles) (*cluster.EventHistory, error) {
+		return callOnFiles(ctx, o.runner, o.files, func(ctx context.Context, c *cluster.Client, logs events.Files) (*events.History, error) {
 			return c.EventsFromFiles(ctx, logs, s)
 		})
 	}
 	return callCluster(ctx, o.runner, withRequest((*cluster.Client).Events, s), nil)
 }
 
-func (o *eventsOptions) showEvents(ctx context.Context, s cluster.EventsSpec) error {
+func (o *eventsOptions) showEvents(ctx context.Context, s events.Spec) error {
 	h, err := o.readEvents(ctx, s)
 	if err != nil {
 		return err
 	}
 	if o.ui.json() {
-		return o.ui.printJSON(eventsDocument{EventHistory: *h})
+		return o.ui.printJSON(eventsDocument{History: *h})
 	}
 	return printEventHistory(o.ui, h, true)
 }
 
-func (o *eventsOptions) followEvents(ctx context.Context, s cluster.EventsSpec) error {
+func (o *eventsOptions) followEvents(ctx context.Context, s events.Spec) error {
 	ctx, cancel := o.runner.commandContext(ctx)
 	defer cancel()
 	conn, seeds, err := o.conns.seeds(ctx)
@@ -193,13 +194,13 @@ func (o *eventsOptions) followEvents(ctx context.Context, s cluster.EventsSpec) 
 		return err
 	}
 	isFirst := true
-	err = (&cluster.Client{Connector: conn, Complete: o.ui.complete}).FollowEvents(ctx, seeds, s, func(h *cluster.EventHistory) error {
+	err = (&cluster.Client{Connector: conn, Complete: o.ui.complete}).FollowEvents(ctx, seeds, s, func(h *events.History) error {
 		defer func() { isFirst = false }()
 		switch {
 		case !isFirst && len(h.Incidents)+len(h.Events)+len(h.Gaps) == 0:
 			return nil
 		case o.ui.json():
-			return o.ui.printJSONLine(eventsDocument{EventHistory: *h})
+			return o.ui.printJSONLine(eventsDocument{History: *h})
 		}
 		return printEventHistory(o.ui, h, isFirst)
 	})
@@ -215,7 +216,7 @@ const (
 )
 
 // printEventHistory prints a history, or with --follow what is new.
-func printEventHistory(ui *console, h *cluster.EventHistory, isWhole bool) error {
+func printEventHistory(ui *console, h *events.History, isWhole bool) error {
 	var blocks []string
 	if len(h.Events) > 0 {
 		blocks = append(blocks, eventLines(ui, h.Events))
@@ -240,7 +241,7 @@ func printEventHistory(ui *console, h *cluster.EventHistory, isWhole bool) error
 	return err
 }
 
-func noIncidentsText(ui *console, h *cluster.EventHistory) string {
+func noIncidentsText(ui *console, h *events.History) string {
 	if h.Logs != nil && h.Logs.End.Before(h.Since) {
 		return ui.Paragraph("", fmt.Sprintf("the logs end at %s, before the requested period; omit --since to include them",
 			h.Logs.End.Local().Format(time.DateTime)))
@@ -258,7 +259,7 @@ func noIncidentsText(ui *console, h *cluster.EventHistory) string {
 }
 
 // eventLines returns a line for each event. The events of one log line, such as several nodes that left, get one.
-func eventLines(ui *console, events []cluster.Event) string {
+func eventLines(ui *console, events []events.Event) string {
 	width := 0
 	for _, e := range events {
 		width = max(width, len(e.Node))
@@ -274,7 +275,7 @@ func eventLines(ui *console, events []cluster.Event) string {
 	return b.String()
 }
 
-func incidentText(ui *console, i cluster.Incident) string {
+func incidentText(ui *console, i events.Incident) string {
 	style := cli.Warn
 	if i.QuorumLost || i.Ongoing {
 		style = cli.Bad
@@ -303,12 +304,12 @@ func incidentText(ui *console, i cluster.Incident) string {
 }
 
 // gapsText names what could not be read. Nodes with the same gap share a line.
-func gapsText(ui *console, gaps []cluster.Gap) string {
+func gapsText(ui *console, gaps []events.Gap) string {
 	text := ""
 	for gaps = slices.Clone(gaps); len(gaps) > 0; {
 		g := gaps[0]
 		var nodes []string
-		gaps = slices.DeleteFunc(gaps, func(o cluster.Gap) bool {
+		gaps = slices.DeleteFunc(gaps, func(o events.Gap) bool {
 			isSame := o.Reason == g.Reason && o.Remedy == g.Remedy && o.From.Equal(g.From) && o.To.Sub(g.To).Abs() < 5*time.Second
 			if isSame {
 				nodes = append(nodes, o.Node)
@@ -331,19 +332,19 @@ func assumptionsText(ui *console, assumptions []string) string {
 }
 
 // printRecurring prints the incidents that doctor mentions.
-func printRecurring(ui *console, incidents []cluster.Incident) {
+func printRecurring(ui *console, incidents []events.Incident) {
 	if len(incidents) == 0 {
 		return
 	}
-	isOngoing := func(i cluster.Incident) bool { return i.Ongoing }
+	isOngoing := func(i events.Incident) bool { return i.Ongoing }
 	printLastIncidents(ui, "Ongoing incidents found in the logs:", lists.Filter(incidents, isOngoing))
 	printLastIncidents(ui, "Recent incidents that may recur:", lists.Filter(incidents, isOver))
 	fmt.Fprint(ui.Out, ui.Remedy("  ", ui.withFlags(howto.Step("For details and suggested fixes, run", proposal("events")))))
 }
 
-func isOver(i cluster.Incident) bool { return !i.Ongoing }
+func isOver(i events.Incident) bool { return !i.Ongoing }
 
-func printLastIncidents(ui *console, title string, incidents []cluster.Incident) {
+func printLastIncidents(ui *console, title string, incidents []events.Incident) {
 	const most = 5
 	if len(incidents) == 0 {
 		return

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 )
 
-func printedHistory(t *testing.T, h cluster.EventHistory, width int) string {
+func printedHistory(t *testing.T, h events.History, width int) string {
 	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	if err != nil {
 		t.Fatal(err)
@@ -31,13 +31,13 @@ func printedHistory(t *testing.T, h cluster.EventHistory, width int) string {
 func TestEventsFitIn80Columns(t *testing.T) {
 	const message = "[TOTEM] A processor failed, forming new configuration: token timed out (3650ms), waiting 4380ms for consensus."
 	at, nodes := time.Unix(1e9, 0), []string{"node1.cluster.example.org", "node2.cluster.example.org"}
-	h := cluster.EventHistory{
-		Events: []cluster.Event{{Time: at, Node: nodes[0], Message: message}},
-		Incidents: []cluster.Incident{{
+	h := events.History{
+		Events: []events.Event{{Time: at, Node: nodes[0], Message: message}},
+		Incidents: []events.Incident{{
 			Start: at, End: at.Add(time.Hour), Cause: "power-or-reset", Nodes: nodes,
 			Message: message, Evidence: []string{message}, Steps: howto.Say(message),
 		}},
-		Gaps: []cluster.Gap{{Node: nodes[1], From: at, To: at, Reason: message, Steps: howto.Say(message)}},
+		Gaps: []events.Gap{{Node: nodes[1], From: at, To: at, Reason: message, Steps: howto.Say(message)}},
 	}
 	for line := range strings.SplitSeq(printedHistory(t, h, 80), "\n") {
 		if len(line) > 80 {
@@ -50,7 +50,7 @@ func TestEventsFitIn80Columns(t *testing.T) {
 }
 
 func TestEventsDoNotCallAGapQuiet(t *testing.T) {
-	h := cluster.EventHistory{Gaps: []cluster.Gap{{Node: "n2", Reason: "this user may not read its journal"}}}
+	h := events.History{Gaps: []events.Gap{{Node: "n2", Reason: "this user may not read its journal"}}}
 	if got := printedHistory(t, h, 0); !strings.Contains(got, "but some logs are missing") || !strings.Contains(got, "gap n2") {
 		t.Errorf("got %q", got)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/change/invite"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 )
@@ -93,12 +94,12 @@ func (o *inviteOptions) run(c *cobra.Command, nodes []string) error {
 	case len(specs) > 0 && specs[0].SSH != "":
 		return usageText("%s: ssh= cannot be used with invite, because the new machine initiates the connection", node)
 	}
-	return o.inviteMachine(c.Context(), cluster.Invitation{
+	return o.inviteMachine(c.Context(), invite.Invitation{
 		Node: node, Expires: time.Now().Add(o.lasts).Truncate(time.Second), Prepare: o.prepare,
 	})
 }
 
-func (o *inviteOptions) inviteMachine(ctx context.Context, i cluster.Invitation) error {
+func (o *inviteOptions) inviteMachine(ctx context.Context, i invite.Invitation) error {
 	exe, err := os.Executable()
 	if err != nil {
 		return err
@@ -131,7 +132,7 @@ func (o *inviteOptions) inviteMachine(ctx context.Context, i cluster.Invitation)
 // listInvitations lists the invitations for a node, or all of them if it is "". With revoke, it
 // ends them.
 func (o *inviteOptions) listInvitations(ctx context.Context, name string) error {
-	all, err := callCluster(ctx, o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) ([]cluster.Invitation, error) {
+	all, err := callCluster(ctx, o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) ([]invite.Invitation, error) {
 		return c.Invitations(ctx, seeds, name, o.revoke && !o.runner.dryRun)
 	}, nil)
 	if err != nil {

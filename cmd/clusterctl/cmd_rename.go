@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 )
 
 // renameDocument is the result of rename.
@@ -21,7 +22,7 @@ type renameOptions struct {
 	prompt *prompter
 	conns  *connections
 	runner *taskRunner
-	spec   cluster.RenameSpec
+	spec   planner.RenameSpec
 }
 
 func renameCmd(sh *shared) *cobra.Command {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/network"
 )
 
 type renumberOptions struct {
@@ -56,7 +57,7 @@ This command asks for confirmation. Use --yes in scripts.`,
 }
 
 func (o *renumberOptions) run(c *cobra.Command, moves []string) (err error) {
-	s := cluster.RenumberSpec{Moves: moves}
+	s := network.Renumbering{Moves: moves}
 	if c.Flags().Changed("gateway") {
 		if s.Gateway, err = netip.ParseAddr(o.gateway); err != nil {
 			return usageText("invalid --gateway %q: expected an IP address, such as 10.1.0.1", o.gateway)

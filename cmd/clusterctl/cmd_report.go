@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/editfile"
 )
@@ -138,7 +139,7 @@ func (o *reportOptions) run(c *cobra.Command, list []string) error {
 
 func (o *reportOptions) makeReport(ctx context.Context) (*cluster.ReportPage, error) {
 	if len(o.logs) > 0 {
-		return callOnFiles(ctx, o.runner, o.logs, func(ctx context.Context, c *cluster.Client, files cluster.LogFiles) (*cluster.ReportPage, error) {
+		return callOnFiles(ctx, o.runner, o.logs, func(ctx context.Context, c *cluster.Client, files events.Files) (*cluster.ReportPage, error) {
 			return c.MakeReportFromFiles(ctx, files, o.spec)
 		})
 	}

@@ -9,18 +9,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
 
 // rollingDocument is the result of upgrade and reboot.
 type rollingDocument struct {
-	Changed  bool                   `json:"changed"`
-	Cluster  string                 `json:"cluster"`
-	Nodes    []string               `json:"nodes"`
-	Forecast []cluster.NodeForecast `json:"forecast"`
-	Plan     *planJSON              `json:"plan,omitempty"` // only with --dry-run
-	Schema   schemaVersion          `json:"schema"`
+	Changed  bool               `json:"changed"`
+	Cluster  string             `json:"cluster"`
+	Nodes    []string           `json:"nodes"`
+	Forecast []upgrade.Forecast `json:"forecast"`
+	Plan     *planJSON          `json:"plan,omitempty"` // only with --dry-run
+	Schema   schemaVersion      `json:"schema"`
 }
 
 // rollingOptions are what upgrade and reboot have in common.
@@ -29,7 +30,7 @@ type rollingOptions struct {
 	prompt *prompter
 	runner *taskRunner
 
-	spec  cluster.RollingSpec
+	spec  upgrade.Spec
 	hooks hookFlags
 }
 
@@ -103,7 +104,7 @@ func (o *rollingOptions) runUpgrade(c *cobra.Command, args []string) error {
 }
 
 // takeTurns runs upgrade or reboot, and prints which nodes have had their turn.
-func (o *rollingOptions) takeTurns(c *cobra.Command, verb string, call changeCall[cluster.RollingSpec]) error {
+func (o *rollingOptions) takeTurns(c *cobra.Command, verb string, call changeCall[upgrade.Spec]) error {
 	if err := checkMigrationFlags(c, o.spec.Migrate, o.spec.Parallel); err != nil {
 		return err
 	}
@@ -156,7 +157,7 @@ func dueNodes(t *cluster.Task) []string {
 }
 
 // printForecasts says for each node what happens to it.
-func printForecasts(w io.Writer, forecasts []cluster.NodeForecast, withPackages bool) {
+func printForecasts(w io.Writer, forecasts []upgrade.Forecast, withPackages bool) {
 	line := func(format string, args ...any) { fmt.Fprintln(w, cli.Clean(fmt.Sprintf(format, args...))) }
 	for _, f := range forecasts {
 		line("%s: %s", f.Node, forecastSummary(f))
@@ -173,7 +174,7 @@ func printForecasts(w io.Writer, forecasts []cluster.NodeForecast, withPackages 
 	}
 }
 
-func forecastSummary(f cluster.NodeForecast) string {
+func forecastSummary(f upgrade.Forecast) string {
 	reboot := map[string]string{"always": "reboot", "auto": "reboot if needed", "never": "no reboot"}[f.Reboot]
 	withheld := ""
 	if len(f.Withheld) > 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -17,8 +18,8 @@ import (
 
 // whatifDocument is the result of whatif.
 type whatifDocument struct {
-	Failures []cluster.FailureOutcome `json:"failures"`
-	Schema   schemaVersion            `json:"schema"`
+	Failures []whatif.Outcome `json:"failures"`
+	Schema   schemaVersion    `json:"schema"`
 }
 
 const failureForms = `  node NODE...      the nodes crash or hang at the same time
@@ -83,7 +84,7 @@ func (o *whatifOptions) run(c *cobra.Command, words []string) error {
 	} else {
 		err = printFailures(o.ui, f)
 	}
-	return badNewsIf(slices.ContainsFunc(f.Outcomes, func(r cluster.FailureOutcome) bool { return !r.Survived && !r.Accepted }), err)
+	return badNewsIf(slices.ContainsFunc(f.Outcomes, func(r whatif.Outcome) bool { return !r.Survived && !r.Accepted }), err)
 }
 
 // printFailures prints the table, and below it the reasons and remedies, which would not fit in.

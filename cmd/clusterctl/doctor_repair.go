@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -21,7 +22,7 @@ const (
 	briefEvidence = 2
 )
 
-func printImpact(ui *console, impact []cluster.Impact) {
+func printImpact(ui *console, impact []status.Impact) {
 	shown := impact
 	if !ui.verbose && len(impact) > briefImpact {
 		shown = impact[:briefImpact-1]

@@ -3,9 +3,10 @@ package main
 import (
 	"encoding/json"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/invite"
 	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
@@ -95,16 +96,16 @@ type prepareDocument struct {
 
 // inviteDocument is the result of invite.
 type inviteDocument struct {
-	Invitation cluster.Invitation `json:"invitation"`
-	Line       string             `json:"line"`
-	Schema     schemaVersion      `json:"schema"`
+	Invitation invite.Invitation `json:"invitation"`
+	Line       string            `json:"line"`
+	Schema     schemaVersion     `json:"schema"`
 }
 
 // invitationsDocument is the result of invite --list and --revoke.
 type invitationsDocument struct {
-	Invitations []cluster.Invitation `json:"invitations"`
-	Revoked     bool                 `json:"revoked"`
-	Schema      schemaVersion        `json:"schema"`
+	Invitations []invite.Invitation `json:"invitations"`
+	Revoked     bool                `json:"revoked"`
+	Schema      schemaVersion       `json:"schema"`
 }
 
 // nodesDocument is the result of nodes.
@@ -115,14 +116,14 @@ type nodesDocument struct {
 
 // doctorDocument is the result of doctor.
 type doctorDocument struct {
-	Health    health             `json:"health"`
-	Impact    []cluster.Impact   `json:"impact"`
-	Causes    []doctor.Cause     `json:"causes"`
-	Repair    howto.Remedy       `json:"repair"`
-	Notes     []noteJSON         `json:"notes,omitempty"`
-	Basis     string             `json:"basis,omitempty"`
-	Incidents []cluster.Incident `json:"incidents,omitempty"`
-	Schema    schemaVersion      `json:"schema"`
+	Health    health            `json:"health"`
+	Impact    []status.Impact   `json:"impact"`
+	Causes    []doctor.Cause    `json:"causes"`
+	Repair    howto.Remedy      `json:"repair"`
+	Notes     []noteJSON        `json:"notes,omitempty"`
+	Basis     string            `json:"basis,omitempty"`
+	Incidents []events.Incident `json:"incidents,omitempty"`
+	Schema    schemaVersion     `json:"schema"`
 }
 
 // noteJSON is a note of doctor.

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/assess/netcheck"
 	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -58,8 +59,8 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 			})})
 		}, "n1: 1 ms (31 nodes have similar warnings; use -v to list them) error n7: 7 ms the nodes are not suitable for a cluster"},
 		"updates": {func(sh *shared) {
-			printForecasts(sh.ui.Out, foldForecasts(sh.ui, of32(func(name string, differs bool) cluster.NodeForecast {
-				return cluster.NodeForecast{Node: name, Reboot: "always", Skipped: differs}
+			printForecasts(sh.ui.Out, foldForecasts(sh.ui, of32(func(name string, differs bool) upgrade.Forecast {
+				return upgrade.Forecast{Node: name, Reboot: "always", Skipped: differs}
 			})), true)
 		}, "n[1-6,8-32]: reboot n7: no updates"},
 		"turns": {func(sh *shared) {

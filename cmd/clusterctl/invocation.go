@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/secret"
@@ -100,7 +100,7 @@ func withoutSecrets(typed []string) []string {
 }
 
 func isHookFlag(arg string) bool {
-	return arg == "--"+cluster.BeforeEach || arg == "--"+cluster.AfterEach
+	return arg == "--"+upgrade.BeforeEach || arg == "--"+upgrade.AfterEach
 }
 
 // hideInCommand returns a command on one line and without its passwords, and whether it had any.

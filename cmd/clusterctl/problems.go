@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -187,11 +187,11 @@ func foldCauses(ui *console, causes []doctor.Cause) []doctor.Cause {
 	})
 }
 
-func foldForecasts(ui *console, forecasts []cluster.NodeForecast) []cluster.NodeForecast {
+func foldForecasts(ui *console, forecasts []upgrade.Forecast) []upgrade.Forecast {
 	if !ui.Folds(len(forecasts)) {
 		return forecasts
 	}
-	return foldByNode(ui, forecasts, func(f *cluster.NodeForecast) *string { return &f.Node }, func(f cluster.NodeForecast) string {
+	return foldByNode(ui, forecasts, func(f *upgrade.Forecast) *string { return &f.Node }, func(f upgrade.Forecast) string {
 		return fmt.Sprint(forecastSummary(f), f.Packages)
 	}, nil)
 }

@@ -148,7 +148,7 @@ func TestDoctorRepeatsWhichCluster(t *testing.T) {
 		sh.target.host = "prod1"
 		sh.ui.output = output
 		client, seeds := stoppedCluster(t, sh)
-		causes, err := client.Diagnose(t.Context(), seeds)
+		causes, err := sim.CausesOf(client.Diagnose(t.Context(), seeds))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -26,20 +27,20 @@ import (
 type hookFlags struct{ before, after string }
 
 func (h *hookFlags) addTo(c *cobra.Command) *cobra.Command {
-	c.Flags().StringVar(&h.before, cluster.BeforeEach, "",
+	c.Flags().StringVar(&h.before, upgrade.BeforeEach, "",
 		"local `command` to run before each node; the node name is in $CLUSTERCTL_NODE")
-	c.Flags().StringVar(&h.after, cluster.AfterEach, "",
+	c.Flags().StringVar(&h.after, upgrade.AfterEach, "",
 		"local `command` to run after each node is back online; if it fails, the operation pauses")
 	return c
 }
 
 func (h *hookFlags) command(moment string) string {
-	return map[string]string{cluster.BeforeEach: h.before, cluster.AfterEach: h.after}[moment]
+	return map[string]string{upgrade.BeforeEach: h.before, upgrade.AfterEach: h.after}[moment]
 }
 
 // moments returns those for which a command was given.
 func (h *hookFlags) moments() []string {
-	return slices.DeleteFunc([]string{cluster.BeforeEach, cluster.AfterEach}, func(m string) bool { return h.command(m) == "" })
+	return slices.DeleteFunc([]string{upgrade.BeforeEach, upgrade.AfterEach}, func(m string) bool { return h.command(m) == "" })
 }
 
 // canPrint reports whether the command of a moment can be part of a proposed command line. One with a password cannot,
@@ -103,7 +104,7 @@ func resumesSteps(t *cluster.Task) bool {
 
 // checkAgainst compares the flags with the hooks of the steps that are left.
 func (h *hookFlags) checkAgainst(t *cluster.Task, report operation.Reporter) error {
-	for _, moment := range []string{cluster.BeforeEach, cluster.AfterEach} {
+	for _, moment := range []string{upgrade.BeforeEach, upgrade.AfterEach} {
 		isPlanned := slices.ContainsFunc(t.Plan.Steps, func(s node.Step) bool { return s.Hook == moment })
 		switch isGiven := h.command(moment) != ""; {
 		case isPlanned && !isGiven:

@@ -7,7 +7,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -47,16 +46,16 @@ func (s Scene) Play(ctx context.Context, c *cluster.Client) (map[string]Outcome,
 	case RunningGuests:
 		return map[string]Outcome{
 			"status":   ofStatus(c.Status(ctx, seeds)),
-			"doctor":   ofCauses(c.Diagnose(ctx, seeds)),
+			"doctor":   ofDiagnosis(c.Diagnose(ctx, seeds)),
 			"drain":    ofTask(c.Drain(ctx, seeds, planner.ServiceSpec{Nodes: n2})),
 			"delnode":  ofRemoval(c.Delete(ctx, seeds, planner.DeleteSpec{Nodes: n2})),
-			"separate": ofRemoval(c.Separate(ctx, seeds, "n2")),
-			"destroy":  ofRemoval(c.Destroy(ctx, seeds, cluster.DestroySpec{Name: "prod"})),
+			"separate": ofRemoval(c.Separate(ctx, seeds, planner.SeparateSpec{Node: "n2"})),
+			"destroy":  ofRemoval(c.Destroy(ctx, seeds, planner.DestroySpec{Name: "prod"})),
 		}, nil
 	case DeadNodes:
 		return map[string]Outcome{
 			"status":  ofStatus(c.Status(ctx, seeds)),
-			"doctor":  ofCauses(c.Diagnose(ctx, seeds)),
+			"doctor":  ofDiagnosis(c.Diagnose(ctx, seeds)),
 			"drain":   ofTask(c.Drain(ctx, seeds, planner.ServiceSpec{Nodes: n2, Offline: true})),
 			"delnode": ofRemoval(c.Delete(ctx, seeds, planner.DeleteSpec{Nodes: []string{"n2", "n3"}, Offline: true})),
 		}, nil
@@ -83,9 +82,12 @@ func ofStatus(s *status.Status, err error) Outcome {
 	return Outcome{Findings: s.Problems}
 }
 
-func ofCauses(causes []doctor.Cause, err error) Outcome {
-	o := Outcome{Err: err}
-	for _, c := range causes {
+func ofDiagnosis(d *cluster.Diagnosis, err error) Outcome {
+	if err != nil {
+		return Outcome{Err: err}
+	}
+	var o Outcome
+	for _, c := range d.Causes {
 		o.Findings = append(o.Findings, problem.Problem{Severity: c.Severity, Code: c.Code, Node: c.Node, Message: c.Message})
 	}
 	return o

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -118,7 +119,7 @@ func (a *applier) newClient() (*cluster.Client, context.Context) {
 type beforePlan func(forecasts []*cluster.AppliedPlan, i int, actual *cluster.Task)
 
 func (a *applier) apply(text string, before beforePlan) (*cluster.Application, error) {
-	file, err := cluster.ParseFile("file", []byte(text))
+	file, err := desired.Parse("file", []byte(text))
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -263,7 +264,7 @@ func (a *applier) mustRecreateFromExport() {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	if _, err := c.Destroy(ctx, seedsOf(a.anchor), cluster.DestroySpec{Name: "prod"}); err != nil {
+	if _, err := c.Destroy(ctx, seedsOf(a.anchor), planner.DestroySpec{Name: "prod"}); err != nil {
 		a.t.Fatalf("destroy: %v", err)
 	}
 	if _, err := a.apply(string(exported), a.checkForecast); err != nil {

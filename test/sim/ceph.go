@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -35,7 +36,7 @@ func cephScenarios() []Scenario {
 	with := func(name, keys string, command Command) Scenario {
 		return Scenario{Name: name, Machines: 3, Members: 3, Plan: command, cephKeys: keys}
 	}
-	park := withScripts(throughClient((*cluster.Client).Park, cluster.ParkSpec{Nodes: []string{"n3"}, PowerOff: true}))
+	park := withScripts(throughClient((*cluster.Client).Park, planner.ParkSpec{Nodes: []string{"n3"}, PowerOff: true}))
 	park = expecting(park, areParked([]string{"n3"}), areGoingDown([]string{"n3"}))
 	return []Scenario{
 		with("ceph-upgrade", "n1 n2 n3", upgradeNodes("always", "n2", "n3")),

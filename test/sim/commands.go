@@ -108,7 +108,9 @@ func RemoveAndRotate(names ...string) Command {
 }
 
 // Separate makes a member a standalone machine. The cluster gets a random key.
-func Separate(name string) Command { return throughClient((*cluster.Client).Separate, name) }
+func Separate(name string) Command {
+	return throughClient((*cluster.Client).Separate, planner.SeparateSpec{Node: name})
+}
 
 // RemoveDead removes machines that do not answer from the cluster, which keeps its key.
 func RemoveDead(names ...string) Command {
@@ -121,7 +123,7 @@ func removal(spec planner.DeleteSpec) Command {
 
 // Destroy takes the cluster apart. With offline it skips machines that do not answer.
 func Destroy(offline bool) Command {
-	destroy := throughClient((*cluster.Client).Destroy, cluster.DestroySpec{Name: "prod", Offline: offline})
+	destroy := throughClient((*cluster.Client).Destroy, planner.DestroySpec{Name: "prod", Offline: offline})
 	return expecting(destroy, haveLeft(nil), controlOwnGuests())
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/upgrade"
 )
 
 // The owners of the guests outside HA, who keep working during a command.
@@ -13,7 +14,7 @@ const ownerActions = 8
 
 // rebootAll is `clusterctl reboot --all --migrate`.
 func rebootAll() Command {
-	reboot := withScripts(throughClient((*cluster.Client).Reboot, cluster.RollingSpec{
+	reboot := withScripts(throughClient((*cluster.Client).Reboot, upgrade.Spec{
 		All: true, HealthyFor: time.Second, BootTimeout: time.Minute, Migrate: true,
 	}))
 

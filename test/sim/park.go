@@ -18,7 +18,7 @@ import (
 
 // Park parks machines.
 func Park(names ...string) Command {
-	park := withScripts(throughClient((*cluster.Client).Park, cluster.ParkSpec{Nodes: names}))
+	park := withScripts(throughClient((*cluster.Client).Park, planner.ParkSpec{Nodes: names}))
 	return expecting(park, areParked(names))
 }
 

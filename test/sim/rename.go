@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -46,7 +47,7 @@ func renameScenarios() []Scenario {
 func renameNode(name, to string) Command {
 	rename := func(ctx context.Context, c *cluster.Client) error {
 		answerScripts(c.Connector, answerRenameScripts)
-		_, err := c.Rename(ctx, nodeTargets("n1"), cluster.RenameSpec{Node: name, Name: to})
+		_, err := c.Rename(ctx, nodeTargets("n1"), planner.RenameSpec{Node: name, Name: to})
 		return err
 	}
 

@@ -34,7 +34,7 @@ func renumberScenarios() []Scenario {
 // renumber moves all machines to the new network.
 func renumber(ctx context.Context, c *cluster.Client) error {
 	answerScripts(c.Connector, answerRenumberScripts)
-	_, err := c.Renumber(ctx, nodeTargets("n1"), cluster.RenumberSpec{Moves: []string{oldNetwork + "0/24=" + newNetwork + "0/24"}})
+	_, err := c.Renumber(ctx, nodeTargets("n1"), network.Renumbering{Moves: []string{oldNetwork + "0/24=" + newNetwork + "0/24"}})
 	return err
 }
 

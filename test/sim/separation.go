@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
@@ -142,6 +143,6 @@ func separate(name string) Command {
 		delete(homes, name)
 		return len(homes) == 0
 	}}
-	command := throughClient((*cluster.Client).SeparateWith, cluster.SeparateSpec{Node: name, KeepKey: true})
+	command := throughClient((*cluster.Client).Separate, planner.SeparateSpec{Node: name, KeepKey: true})
 	return expecting(command, areListed(false, names), haveLeft(names), hasOnlyOwnGuests)
 }

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/ssh"
@@ -13,7 +14,7 @@ import (
 
 // upgradeNodes updates some machines, or all if none is named. reboot is always or never.
 func upgradeNodes(reboot string, names ...string) Command {
-	upgrade := withScripts(throughClient((*cluster.Client).Upgrade, cluster.RollingSpec{
+	upgrade := withScripts(throughClient((*cluster.Client).Upgrade, upgrade.Spec{
 		Nodes: names, All: len(names) == 0, Reboot: reboot, HealthyFor: time.Second, BootTimeout: time.Minute, Migrate: true,
 	}))
 	if reboot == "always" {

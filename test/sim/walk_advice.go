@@ -130,7 +130,7 @@ func (f *follower) examiner() *cluster.Client {
 }
 
 func (f *follower) askDoctor(ctx context.Context) []advice {
-	causes, err := f.examiner().Diagnose(ctx, nodeTargets(f.host))
+	causes, err := CausesOf(f.examiner().Diagnose(ctx, nodeTargets(f.host)))
 
 	found := adviceOfProblems(problem.ProblemsOf(err))
 	for _, c := range causes {

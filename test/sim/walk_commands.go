@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -280,9 +282,9 @@ func service(call clientCall[planner.ServiceSpec, *cluster.Task]) func(context.C
 	}
 }
 
-func rolling(call clientCall[cluster.RollingSpec, *cluster.Task]) func(context.Context, *invocation) error {
+func rolling(call clientCall[upgrade.Spec, *cluster.Task]) func(context.Context, *invocation) error {
 	return func(ctx context.Context, c *invocation) error {
-		_, err := call(c.client, ctx, c.seeds(), cluster.RollingSpec{
+		_, err := call(c.client, ctx, c.seeds(), upgrade.Spec{
 			Nodes: c.args, All: c.has("--all"), Reboot: "always", HealthyFor: time.Second, BootTimeout: time.Minute,
 		})
 		return err
@@ -308,7 +310,7 @@ func runDelnode(ctx context.Context, c *invocation) error {
 }
 
 func runSeparate(ctx context.Context, c *invocation) error {
-	_, err := c.client.SeparateWith(ctx, c.seeds(), cluster.SeparateSpec{Node: c.args[0], Force: c.has("--force")})
+	_, err := c.client.Separate(ctx, c.seeds(), planner.SeparateSpec{Node: c.args[0], Force: c.has("--force")})
 	return err
 }
 
@@ -369,7 +371,7 @@ func runLinkSet(ctx context.Context, c *invocation) error {
 }
 
 func runConfRestore(ctx context.Context, c *invocation) error {
-	_, err := c.client.RestoreConf(ctx, c.seeds(), c.args[0], true)
+	_, err := c.client.RestoreConf(ctx, c.seeds(), c.args[0], planner.ConfSpec{Restart: true})
 	return err
 }
 
@@ -386,7 +388,7 @@ func (c *invocation) wouldCreateSecondCluster() (would bool) {
 
 // runApply applies, with --prune, a cluster file that has the nodes which the arguments name.
 func runApply(ctx context.Context, c *invocation) error {
-	file, err := cluster.ParseFile("cluster.yaml", []byte("cluster: prod\nnodes:\n  "+strings.Join(c.args, ":\n  ")+":\n"))
+	file, err := desired.Parse("cluster.yaml", []byte("cluster: prod\nnodes:\n  "+strings.Join(c.args, ":\n  ")+":\n"))
 	if err != nil {
 		return err
 	}
@@ -413,12 +415,12 @@ func runDeviceRemove(ctx context.Context, c *invocation) error {
 }
 
 func runPark(ctx context.Context, c *invocation) error {
-	_, err := c.client.Park(ctx, c.seeds(), cluster.ParkSpec{Nodes: c.args})
+	_, err := c.client.Park(ctx, c.seeds(), planner.ParkSpec{Nodes: c.args})
 	return err
 }
 
 func runDestroy(ctx context.Context, c *invocation) error {
-	_, err := c.client.Destroy(ctx, c.seeds(), cluster.DestroySpec{Name: c.args[0], Offline: c.has("--offline")})
+	_, err := c.client.Destroy(ctx, c.seeds(), planner.DestroySpec{Name: c.args[0], Offline: c.has("--offline")})
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -214,7 +215,7 @@ func (c *invocation) judgeMetrics(s *status.Status, text string) {
 func judgeDoctor(ctx context.Context, c *invocation) error {
 	var causes []doctor.Cause
 	query := func() (err error) {
-		causes, err = c.client.Diagnose(ctx, c.seeds())
+		causes, err = CausesOf(c.client.Diagnose(ctx, c.seeds()))
 		return err
 	}
 	return c.whileSteady(query, func() {
@@ -236,7 +237,7 @@ func judgeOKToStop(ctx context.Context, c *invocation) error {
 	var reasons problem.Problems
 	var refusal error
 	query := func() error {
-		reasons, refusal = c.client.OKToStop(ctx, c.seeds(), c.args)
+		reasons, refusal = ReasonsOf(c.client.AskToStop(ctx, c.seeds(), planner.ServiceSpec{Nodes: c.args}))
 		return nil
 	}
 	_ = c.whileSteady(query, func() {

@@ -47,7 +47,7 @@ func (f *follower) followRepair(ctx context.Context) {
 }
 
 func (f *follower) diagnose(ctx context.Context) *cluster.Diagnosis {
-	d, err := f.examiner().DiagnoseWithPast(ctx, nodeTargets(f.host))
+	d, err := f.examiner().Diagnose(ctx, nodeTargets(f.host))
 	if err != nil {
 		return &cluster.Diagnosis{}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
 )
@@ -136,7 +137,7 @@ func (p *pacemakerCluster) hasFenced(m *Machine) bool {
 }
 
 // expect applies a forecast to the places from before.
-func expect(before aftermath, o cluster.FailureOutcome) aftermath {
+func expect(before aftermath, o whatif.Outcome) aftermath {
 	for _, m := range o.Moves {
 		before.Places[m.ID] = []string{m.To}
 	}

@@ -3,7 +3,7 @@ package contacts_test
 import (
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/access/contacts"
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 )
@@ -32,17 +32,17 @@ func TestANameStandsForAnotherCluster(t *testing.T) {
 	in, out, elsewhere := memberOf(t, "o1", "id8", "prod"), memberOf(t, "o1", "id8", ""), memberOf(t, "o2", "id9", "web")
 	for _, tt := range []struct {
 		name         string
-		known        cluster.Known
+		known        contacts.Known
 		isNew, other string
 	}{
-		{"the same hosts", cluster.Known{Shared: true}, "", ""},
-		{"its nodes are still in it", cluster.Known{Nodes: old, Facts: []*node.Facts{in, elsewhere}}, stillIn, stillIn},
-		{"its nodes are in none, or another", cluster.Known{Nodes: old, Facts: []*node.Facts{out, elsewhere}}, "", ""},
-		{"nobody answers", cluster.Known{Nodes: old}, "o1 and o2 are unreachable", "o1 and o2 are unreachable"},
-		{"one does not answer", cluster.Known{Nodes: old, Facts: []*node.Facts{out}}, "o2 is unreachable", "o2 is unreachable"},
-		{"the same machine under another address", cluster.Known{Nodes: old, Facts: []*node.Facts{memberOf(t, "o1", "id1", "prod")}}, "", ""},
-		{"a node that left does not answer", cluster.Known{Nodes: old, Shared: true}, "", ""},
-		{"some of its nodes, while others are still in it", cluster.Known{Nodes: old, Shared: true, Facts: []*node.Facts{in}}, stillIn, ""},
+		{"the same hosts", contacts.Known{Shared: true}, "", ""},
+		{"its nodes are still in it", contacts.Known{Nodes: old, Facts: []*node.Facts{in, elsewhere}}, stillIn, stillIn},
+		{"its nodes are in none, or another", contacts.Known{Nodes: old, Facts: []*node.Facts{out, elsewhere}}, "", ""},
+		{"nobody answers", contacts.Known{Nodes: old}, "o1 and o2 are unreachable", "o1 and o2 are unreachable"},
+		{"one does not answer", contacts.Known{Nodes: old, Facts: []*node.Facts{out}}, "o2 is unreachable", "o2 is unreachable"},
+		{"the same machine under another address", contacts.Known{Nodes: old, Facts: []*node.Facts{memberOf(t, "o1", "id1", "prod")}}, "", ""},
+		{"a node that left does not answer", contacts.Known{Nodes: old, Shared: true}, "", ""},
+		{"some of its nodes, while others are still in it", contacts.Known{Nodes: old, Shared: true, Facts: []*node.Facts{in}}, stillIn, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.known.Name = "prod"

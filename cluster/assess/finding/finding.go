@@ -1,5 +1,5 @@
 // Package finding has the type in which the rules of status and doctor report what is wrong, and decides what follows from what.
-// The released types, problem.Problem and doctor.Cause, are filled in from it on output.
+// problem.Problem and doctor.Cause are filled in from it on output.
 package finding
 
 import (

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
@@ -20,6 +21,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/sim"
 )
 
 // site is a simulated cluster, and what clusterctl has told its admin.
@@ -222,7 +224,7 @@ func onlyError[T any](_ T, err error) error { return err }
 
 func TestNoCommandSaysYesInASplitBrain(t *testing.T) {
 	n1 := seed("n1")
-	file, err := cluster.ParseFile("prod.yaml", []byte("cluster: prod\nnodes:\n  n1:\n  n2:\n  n3:\n"))
+	file, err := desired.Parse("prod.yaml", []byte("cluster: prod\nnodes:\n  n1:\n  n2:\n  n3:\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,11 +241,11 @@ func TestNoCommandSaysYesInASplitBrain(t *testing.T) {
 			return errors.Join(err, s.Problems.Err())
 		},
 		"doctor": func(ctx context.Context, c *cluster.Client) error {
-			causes, err := c.Diagnose(ctx, n1)
+			causes, err := sim.CausesOf(c.Diagnose(ctx, n1))
 			return errors.Join(err, problem.Problems{{Code: causes[0].Code}})
 		},
 		"ok-to-stop": func(ctx context.Context, c *cluster.Client) error {
-			reasons, err := c.OKToStop(ctx, n1, []string{"n3"})
+			reasons, err := sim.ReasonsOf(c.AskToStop(ctx, n1, planner.ServiceSpec{Nodes: []string{"n3"}}))
 			return errors.Join(err, reasons.Err())
 		},
 		"whatif": func(ctx context.Context, c *cluster.Client) error {

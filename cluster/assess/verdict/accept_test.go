@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/test/sim"
 )
 
 func TestAnAcceptedOutageIsNoReasonToStay(t *testing.T) {
@@ -20,10 +21,10 @@ func TestAnAcceptedOutageIsNoReasonToStay(t *testing.T) {
 		mentions(t, "ok-to-stop", s.okToStop(t, "n1"), "--accept resource:db")
 		c := s.client(nil)
 		c.Accept = []string{"resource:db", "quorum"}
-		if reasons, err := c.OKToStop(t.Context(), seeds, []string{"n1"}); err != nil || len(reasons) > 0 {
+		if reasons, err := sim.ReasonsOf(c.AskToStop(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n1"}})); err != nil || len(reasons) > 0 {
 			t.Errorf("ok-to-stop n1: %v, %v", reasons, err)
 		}
-		reasons, _ := c.OKToStop(t.Context(), seeds, []string{"n1", "n2"})
+		reasons, _ := sim.ReasonsOf(c.AskToStop(t.Context(), seeds, planner.ServiceSpec{Nodes: []string{"n1", "n2"}}))
 		mentions(t, "ok-to-stop n1 n2", reasons, "would lose quorum")
 
 		task, err := c.Restart(t.Context(), seeds, planner.ServiceSpec{All: true, NoOutage: true})

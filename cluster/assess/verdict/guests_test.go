@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
@@ -205,7 +206,7 @@ func BenchmarkThousandGuests(b *testing.B) {
 		c := s.client(func(context.Context, *cluster.Task) (bool, error) { return false, nil })
 		b.Run(fmt.Sprint("plan/", guests), func(b *testing.B) {
 			for b.Loop() {
-				task, err := c.Reboot(b.Context(), seeds, cluster.RollingSpec{All: true, Migrate: true, NoOutage: true})
+				task, err := c.Reboot(b.Context(), seeds, upgrade.Spec{All: true, Migrate: true, NoOutage: true})
 				if err != nil || len(task.Plan.Stops[15].Guests) != guests/16 {
 					b.Fatal(err)
 				}

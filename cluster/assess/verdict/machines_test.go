@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/test/clustertest"
@@ -24,7 +25,7 @@ func TestANodeOfProxmoxVEWithCephLeavesOnlyByForce(t *testing.T) {
 		t.Fatal(err)
 	}
 	mentions(t, "delnode --force", p.Notes, "these Ceph daemons would keep running")
-	removal, err := s.client(decline).Destroy(t.Context(), seeds, cluster.DestroySpec{Name: p.Cluster})
+	removal, err := s.client(decline).Destroy(t.Context(), seeds, planner.DestroySpec{Name: p.Cluster})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +61,7 @@ func TestAResumedRunAsksCephAgain(t *testing.T) {
 			return nil
 		}
 		c := s.client(nil)
-		_, err := c.Reboot(t.Context(), seeds, cluster.RollingSpec{Nodes: []string{"n1"}})
+		_, err := c.Reboot(t.Context(), seeds, upgrade.Spec{Nodes: []string{"n1"}})
 		mentions(t, "reboot", err, "systemd does not answer")
 		s.cephRefusal["n1"] = "unsafe"
 		_, err = c.Resume(t.Context(), seeds, "")
@@ -79,7 +80,7 @@ func TestAResumedRebootLetsAnotherNodeAskCephAgain(t *testing.T) {
 			return nil
 		}
 		c := s.client(nil)
-		_, err := c.Reboot(t.Context(), seeds, cluster.RollingSpec{Nodes: []string{"n1"}})
+		_, err := c.Reboot(t.Context(), seeds, upgrade.Spec{Nodes: []string{"n1"}})
 		mentions(t, "reboot", err, "it is no longer drained")
 		hasAsked := false
 		s.atStep("n2", "ceph-again-1", func() { hasAsked = true })

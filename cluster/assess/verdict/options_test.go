@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
@@ -41,7 +42,7 @@ func TestSeparateAndConfTakeNoOutage(t *testing.T) {
 // planApply returns the first plan for the lines of a cluster file.
 func (s *site) planApply(t *testing.T, lines string, spec cluster.ApplySpec, accepted ...string) (_ *node.Plan, err error) {
 	t.Helper()
-	if spec.File, err = cluster.ParseFile("f", []byte("cluster: prod\n"+lines)); err != nil {
+	if spec.File, err = desired.Parse("f", []byte("cluster: prod\n"+lines)); err != nil {
 		t.Fatal(err)
 	}
 	spec.Prune, spec.Restart = true, true

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -57,7 +57,7 @@ func TestAHarmThatAppearsAfterTheConsentPausesTheRunUntilItIsAccepted(t *testing
 			}
 		}
 
-		_, err := s.accepting("resource").Reboot(t.Context(), seeds, cluster.RollingSpec{Nodes: []string{"n1", "n2"}})
+		_, err := s.accepting("resource").Reboot(t.Context(), seeds, upgrade.Spec{Nodes: []string{"n1", "n2"}})
 		expectPause("reboot", err)
 		_, err = s.client(nil).Resume(t.Context(), seeds, "")
 		expectPause("op resume", err)
@@ -78,7 +78,7 @@ func TestAResumedRunAsksAgainInTheMiddleOfATurn(t *testing.T) {
 			return nil
 		}
 		c := s.client(nil)
-		_, err := c.Reboot(t.Context(), seeds, cluster.RollingSpec{Nodes: []string{"n1"}})
+		_, err := c.Reboot(t.Context(), seeds, upgrade.Spec{Nodes: []string{"n1"}})
 		mentions(t, "reboot", err, "systemd does not answer")
 		s.featureSets = map[string]string{"n2": "3.19.0", "n3": "3.19.0"}
 		s.atStep("n1", "unpace-1", func() { t.Error("pacemaker stops on n1") })

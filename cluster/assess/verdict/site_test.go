@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
@@ -26,6 +27,7 @@ import (
 	"clusterctl/ssh"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
+	"clusterctl/test/sim"
 )
 
 // site is a simulated cluster with a small stand-in for Pacemaker's scheduler. Its fields may be changed at any time.
@@ -219,7 +221,7 @@ var seeds = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
 // okToStop returns the reasons to stay.
 func (s *site) okToStop(t *testing.T, names ...string) problem.Problems {
 	t.Helper()
-	reasons, err := s.client(nil).OKToStop(t.Context(), seeds, names)
+	reasons, err := sim.ReasonsOf(s.client(nil).AskToStop(t.Context(), seeds, planner.ServiceSpec{Nodes: names}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -244,18 +246,18 @@ func (s *site) plan(t *testing.T, command, name string, o risk.Options) (*node.P
 	case "stop --poweroff":
 		task, err = c.PowerOff(ctx, seeds, spec)
 	case "reboot":
-		task, err = c.Reboot(ctx, seeds, cluster.RollingSpec{Nodes: spec.Nodes, NoOutage: o.NoOutage, Force: o.Force, Migrate: o.Migrate})
+		task, err = c.Reboot(ctx, seeds, upgrade.Spec{Nodes: spec.Nodes, NoOutage: o.NoOutage, Force: o.Force, Migrate: o.Migrate})
 	case "drain":
 		task, err = c.Drain(ctx, seeds, spec)
 	case "park":
-		task, err = c.Park(ctx, seeds, cluster.ParkSpec{Nodes: spec.Nodes, NoOutage: o.NoOutage, Force: o.Force})
+		task, err = c.Park(ctx, seeds, planner.ParkSpec{Nodes: spec.Nodes, NoOutage: o.NoOutage, Force: o.Force})
 	case "conf set --restart":
 		change := clustertest.SetPath(t, "totem.link_mode", "active")
 		change.Restart, change.NoOutage = true, o.NoOutage
 		task, err = c.ChangeConf(ctx, seeds, change)
 	case "separate":
 		var removal *cluster.Removal
-		removal, err = c.SeparateWith(ctx, seeds, cluster.SeparateSpec{Node: name, NoOutage: o.NoOutage, Force: o.Force})
+		removal, err = c.Separate(ctx, seeds, planner.SeparateSpec{Node: name, NoOutage: o.NoOutage, Force: o.Force})
 		task = removal.Task
 	case "delnode":
 		var removal *cluster.Removal

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -55,7 +56,7 @@ func TestARollingRunWaitsUntilTheStandbyHasCaughtUp(t *testing.T) {
 			})
 			c := s.client(nil)
 			c.Report = log
-			if task, err := c.Reboot(t.Context(), seeds, cluster.RollingSpec{All: true}); err != nil || !task.Done {
+			if task, err := c.Reboot(t.Context(), seeds, upgrade.Spec{All: true}); err != nil || !task.Done {
 				t.Fatal(err)
 			}
 			mentions(t, "progress", log.waits, "waiting until db can be promoted on n2 (score -1000)")
@@ -69,7 +70,7 @@ func TestARollingRunPausesIfTheStandbyDoesNotCatchUpInTime(t *testing.T) {
 		s := newSite(t, 2).withPacemaker(t, db)
 		s.lagsFor(db, "pace-2", 8*time.Minute)
 		c, began := s.client(nil), time.Now()
-		_, err := c.Reboot(t.Context(), seeds, cluster.RollingSpec{All: true, PromoteTimeout: 5 * time.Minute})
+		_, err := c.Reboot(t.Context(), seeds, upgrade.Spec{All: true, PromoteTimeout: 5 * time.Minute})
 		if open, isOpen := errors.AsType[*operation.UnfinishedOpError](err); !isOpen || !open.IsPaused || time.Since(began) < 5*time.Minute {
 			t.Fatalf("after %s: %v", time.Since(began), err)
 		}
@@ -196,7 +197,7 @@ func TestForceDoesNotEndTheWaitForAnotherResource(t *testing.T) {
 		s.lagsFor(db, "pace-2", 10*time.Minute)
 		c := s.client(nil)
 		c.Report = log
-		if task, err := c.Reboot(t.Context(), seeds, cluster.RollingSpec{All: true, Force: true}); err != nil || !task.Done {
+		if task, err := c.Reboot(t.Context(), seeds, upgrade.Spec{All: true, Force: true}); err != nil || !task.Done {
 			t.Fatal(err)
 		}
 		mentions(t, "progress", log.waits, "waiting until db can be promoted on n2 (score -1000)")
@@ -209,7 +210,7 @@ func TestARollingRunAcceptsAnotherStandbyAsTheSuccessor(t *testing.T) {
 		db.scores["n3"] = "-INFINITY"
 		s := newSite(t, 3).withPacemaker(t, db)
 		s.atStep("n2", "pace-2", func() { db.scores["n2"], db.scores["n3"] = "-INFINITY", "5" })
-		spec := cluster.RollingSpec{Nodes: []string{"n1", "n2"}}
+		spec := upgrade.Spec{Nodes: []string{"n1", "n2"}}
 		if task, err := s.client(nil).Reboot(t.Context(), seeds, spec); err != nil || !task.Done {
 			t.Error(err)
 		}

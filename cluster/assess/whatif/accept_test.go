@@ -54,7 +54,7 @@ func TestDoctorNotesAPinnedResourceUntilItIsAccepted(t *testing.T) {
 	diagnose := func(accepted ...string) *cluster.Diagnosis {
 		c := s.client()
 		c.Accept = append(accepted, "power-loss")
-		d, err := c.DiagnoseWithPast(t.Context(), seeds)
+		d, err := c.Diagnose(t.Context(), seeds)
 		if err != nil || slices.ContainsFunc(d.Causes, func(c doctor.Cause) bool { return c.Severity == problem.Error }) {
 			t.Fatal(d, err)
 		}

@@ -10,7 +10,7 @@ import (
 
 func (s *site) diagnose(t *testing.T) *cluster.Diagnosis {
 	t.Helper()
-	d, err := s.client().DiagnoseWithPast(t.Context(), seeds)
+	d, err := s.client().Diagnose(t.Context(), seeds)
 	if err != nil {
 		t.Fatal(err)
 	}

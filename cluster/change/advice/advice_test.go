@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/sim"
 )
 
 var seeds = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
@@ -56,7 +57,7 @@ func TestDoctorOffersACommandOnlyIfItWouldBeAccepted(t *testing.T) {
 	onBlockedSync(t, func(t *testing.T, w *clustertest.World, client *cluster.Client) {
 		for _, isBlocked := range []bool{true, false} {
 			w.Machine("n2").Deaf = isBlocked
-			causes, err := client.Diagnose(t.Context(), seeds)
+			causes, err := sim.CausesOf(client.Diagnose(t.Context(), seeds))
 			if err != nil {
 				t.Fatal(err)
 			}

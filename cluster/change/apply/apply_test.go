@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -30,7 +31,7 @@ var seedN1 = []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
 
 func applyText(t *testing.T, w *clustertest.World, text string, s cluster.ApplySpec) (_ *cluster.Application, err error) {
 	t.Helper()
-	if s.File, err = cluster.ParseFile("f", []byte(text)); err != nil {
+	if s.File, err = desired.Parse("f", []byte(text)); err != nil {
 		t.Fatal(err)
 	}
 	return clientIn(w).Apply(t.Context(), seedN1, s)
@@ -174,7 +175,7 @@ func TestPruneWarnsAsDelnodeDoes(t *testing.T) {
 		n, err := w.Admin.Connect(ctx, target)
 		return osdHost{n}, err
 	}
-	file, err := cluster.ParseFile("f", []byte("cluster: prod\nnodes: {n1: , n2: }"))
+	file, err := desired.Parse("f", []byte("cluster: prod\nnodes: {n1: , n2: }"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 )
@@ -48,7 +49,7 @@ func TestADeviceKeepsItsAddressIfTheFileNamesItsHost(t *testing.T) {
 			}
 			return n, err
 		}
-		file, err := cluster.ParseFile("f", []byte("cluster: prod\nqdevice: "+tt.device))
+		file, err := desired.Parse("f", []byte("cluster: prod\nqdevice: "+tt.device))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -276,7 +276,8 @@ func (f *forecaster) planCreate(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	p.Create = f.File.CreateSpec(f.newcomers)
-	s := planner.CreateWithDatabases(p.Create, pve.ReadForJoin(ctx, nil, f.newcomers, f.nodes))
+	s := p.Create
+	s.Databases = pve.ReadForJoin(ctx, nil, f.newcomers, f.nodes)
 	s.Nodes = f.withOwnNames(s.Nodes)
 	planFor := func(facts []*node.Facts) (*node.Plan, error) { return planner.Create(s, facts, key) }
 	if err := f.planJoining(ctx, p, planFor); err != nil {
@@ -299,13 +300,14 @@ func (f *forecaster) planAdd(ctx context.Context, p *Plan, c *desired.Comparison
 	if p.Add, err = c.AddSpec(p.Step.Newcomers, f.newcomers); err != nil {
 		return err
 	}
-	s := planner.AddWithDatabases(p.Add, pve.ReadForJoin(ctx, f.view, f.newcomers, f.nodes))
+	s := p.Add
+	s.Databases = pve.ReadForJoin(ctx, f.view, f.newcomers, f.nodes)
 	s.Nodes = f.withOwnNames(s.Nodes)
 	handover, err := pacemaker.ReadHandover(ctx, f.view, f.newcomers, f.nodes)
 	if err != nil {
 		return err
 	}
-	planFor := func(facts []*node.Facts) (*node.Plan, error) { return planner.AddWith(s, f.view, facts, key, handover) }
+	planFor := func(facts []*node.Facts) (*node.Plan, error) { return planner.Add(s, f.view, facts, key, handover) }
 	if err := f.planJoining(ctx, p, planFor); err != nil {
 		return err
 	}

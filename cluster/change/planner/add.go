@@ -29,7 +29,7 @@ type AddSpec struct {
 	KeepGuests bool     // the machines bring their guests of Proxmox VE, with their storage and backup jobs
 	GuestIDs   []string // with KeepGuests, new ids for guests whose ids are taken: each is "OLD=NEW" or "auto"
 
-	databases pve.Databases // see AddWithDatabases
+	Databases pve.Databases // of pmxcfs, which the Client reads for Add to compare
 }
 
 // Names returns the names that the nodes have to resolve before Add.
@@ -61,14 +61,9 @@ func (s AddSpec) Names() []string { return CreateSpec{Nodes: s.Nodes, Links: s.L
 //
 // A listed node that was reinstalled keeps its node id and its votes. If its
 // addresses are the same, no other node changes.
-func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte) (*node.Plan, error) {
-	return AddWith(s, v, facts, key, pacemaker.Handover{})
-}
-
-// AddWith is Add that also gives the nodes what the members have for Pacemaker and sbd.
-func AddWith(
-	s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover pacemaker.Handover,
-) (*node.Plan, error) {
+//
+// The nodes also get handover, which is what the members have for Pacemaker and sbd.
+func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover pacemaker.Handover) (*node.Plan, error) {
 	checked, notes, err := checkAdd(s, v.WithNodeIDs(), facts, handover)
 	if err != nil {
 		return nil, err

@@ -135,10 +135,10 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
 
-	s.databases.CheckFormerMembers(ps, join)
-	s.databases.FindConflicts(join)
+	s.Databases.CheckFormerMembers(ps, join)
+	s.Databases.FindConflicts(join)
 	companion.CheckJoin(ps, join)
-	s.databases.CheckJoin(ps, join)
+	s.Databases.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, append(v.ReachedFacts(), facts...))
 	companion.CheckDeviceVotes(ps, v, s.Nodes)
 	totem := v.EffectiveConfig().Totem

@@ -173,7 +173,7 @@ func planRestore(t *testing.T, w *clustertest.World, version uint64) (*node.Plan
 		Connector: &connect.Connector{Connect: w.Admin.Connect},
 		Approve:   func(context.Context, *cluster.Task) (bool, error) { return false, nil },
 	}
-	task, err := c.RestoreConf(t.Context(), []node.PlanNode{{Name: "n1"}}, strconv.FormatUint(version, 10), false)
+	task, err := c.RestoreConf(t.Context(), []node.PlanNode{{Name: "n1"}}, strconv.FormatUint(version, 10), planner.ConfSpec{})
 	return task.Plan, err
 }
 

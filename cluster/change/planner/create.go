@@ -41,7 +41,7 @@ type CreateSpec struct {
 
 	edit func(*corosyncconf.File) error // see WithEdit
 
-	databases pve.Databases // see CreateWithDatabases
+	Databases pve.Databases // of pmxcfs, which the Client reads for Create to compare
 
 	// adaptToPVE sets this.
 	isLikePvecm bool // corosync.conf has the keys that the tools of Proxmox VE read, and no comments
@@ -82,7 +82,7 @@ func beginCreate(s CreateSpec, facts []*node.Facts) (founding, error) {
 	s, nodes := CheckFounders(s, &ps, facts)
 	s.adaptToPVE(&ps, facts)
 	join := s.joining(facts)
-	s.databases.CheckJoin(&ps, join)
+	s.Databases.CheckJoin(&ps, join)
 	if s.Transport == "udp" {
 		warnOfMulticast(&ps, s.Name)
 	}

@@ -167,7 +167,7 @@ func CheckFounders(s CreateSpec, ps *problem.Problems, facts []*node.Facts) (Cre
 		}
 	}
 
-	s.databases.FindConflicts(join)
+	s.Databases.FindConflicts(join)
 	companion.CheckJoin(ps, join)
 	machine.CheckSideBySide(ps, facts)
 	machine.CheckBuild(ps, facts, s.Transport, s.isEncrypted())

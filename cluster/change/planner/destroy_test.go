@@ -10,15 +10,16 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
 )
 
-var destroyProd = cluster.DestroySpec{Name: "prod"}
+var destroyProd = planner.DestroySpec{Name: "prod"}
 
 // destroyFrom destroys the cluster of a node, or only plans that.
-func destroyFrom(t *testing.T, w *clustertest.World, seed string, s cluster.DestroySpec, isApproved bool) (*cluster.Removal, error) {
+func destroyFrom(t *testing.T, w *clustertest.World, seed string, s planner.DestroySpec, isApproved bool) (*cluster.Removal, error) {
 	t.Helper()
 	w.Trouble = nil // quorum ends
 	c := cluster.Client{
@@ -28,7 +29,7 @@ func destroyFrom(t *testing.T, w *clustertest.World, seed string, s cluster.Dest
 	return c.Destroy(t.Context(), []node.PlanNode{{Name: seed, Addresses: []string{seed}}}, s)
 }
 
-func mustDestroy(t *testing.T, w *clustertest.World, seed string, s cluster.DestroySpec, want ...string) *cluster.Removal {
+func mustDestroy(t *testing.T, w *clustertest.World, seed string, s planner.DestroySpec, want ...string) *cluster.Removal {
 	t.Helper()
 	r, err := destroyFrom(t, w, seed, s, true)
 	if err != nil || !slices.Equal(r.Nodes, want) {
@@ -105,9 +106,9 @@ func TestDestroyNeedsNoRunningCluster(t *testing.T) {
 func TestDestroyCleansUpADeadNodeLater(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Lose("n3")
-	offline := cluster.DestroySpec{Name: "prod", Offline: true}
+	offline := planner.DestroySpec{Name: "prod", Offline: true}
 	r := mustDestroy(t, w, "n1", offline, "n1", "n2")
-	if !strings.HasSuffix(r.LeftToDo[0], "clusterctl -H n3 destroy prod --offline") {
+	if !strings.HasSuffix(r.LeftToDo[0].String(), "clusterctl -H n3 destroy prod --offline") {
 		t.Errorf("left to do: %q", r.LeftToDo)
 	}
 	w.Machine("n3").Deaf = false
@@ -121,16 +122,16 @@ func TestDestroyCleansUpADeadNodeLater(t *testing.T) {
 func TestDestroyRefuses(t *testing.T) {
 	tests := []struct {
 		name    string
-		spec    cluster.DestroySpec
+		spec    planner.DestroySpec
 		arrange func(*clustertest.World)
 		want    string
 	}{
-		{"another name", cluster.DestroySpec{Name: "Prod"}, func(*clustertest.World) {}, `is named "prod", not "Prod"`},
-		{"no name", cluster.DestroySpec{}, func(*clustertest.World) {}, `is named "prod", not ""`},
+		{"another name", planner.DestroySpec{Name: "Prod"}, func(*clustertest.World) {}, `is named "prod", not "Prod"`},
+		{"no name", planner.DestroySpec{}, func(*clustertest.World) {}, `is named "prod", not ""`},
 		{"a dead node", destroyProd, func(w *clustertest.World) { w.Lose("n3") },
 			"has failed permanently, skip it: clusterctl destroy prod --offline"},
 		{
-			"to skip a member", cluster.DestroySpec{Name: "prod", Offline: true},
+			"to skip a member", planner.DestroySpec{Name: "prod", Offline: true},
 			func(w *clustertest.World) { w.Machine("n3").Deaf = true },
 			"may still be running: the other nodes see it as a member; If the node has only just gone down",
 		},
@@ -162,7 +163,7 @@ func TestDestroyOnProxmoxVE(t *testing.T) {
 			t.Errorf("%s: pmxcfs is not on its own, or HA is not off", m.Name())
 		}
 	}
-	if !slices.Equal(r.LeftSteps[0].Lines(), []string{"pvesm set isos --disable 0"}) {
+	if !slices.Equal(r.LeftToDo[0].Lines(), []string{"pvesm set isos --disable 0"}) {
 		t.Errorf("left to do: %q", r.LeftToDo)
 	}
 }

@@ -211,5 +211,6 @@ func PlanReturn(ctx context.Context, names []string, v *view.View, nodes map[str
 	if err != nil {
 		return nil, err
 	}
-	return AddWith(AddWithDatabases(s, pve.ReadForJoin(ctx, v, facts, nodes)), v, facts, key, handover)
+	s.Databases = pve.ReadForJoin(ctx, v, facts, nodes)
+	return Add(s, v, facts, key, handover)
 }

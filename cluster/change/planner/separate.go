@@ -48,12 +48,7 @@ func statePaths(n *view.Node) []string {
 
 // LeftToDo lists what only the admin can do after a node was separated. It is
 // about the things that the node and the cluster still share.
-func LeftToDo(node string, v *view.View) []howto.Remedy {
-	return LeftToDoBy(node, v, func(c howto.CommandLine) howto.CommandLine { return c })
-}
-
-// LeftToDoBy is LeftToDo with completed commands.
-func LeftToDoBy(name string, v *view.View, complete howto.CompleteCommand) []howto.Remedy {
+func LeftToDo(name string, v *view.View, complete howto.CompleteCommand) []howto.Remedy {
 	n := &v.Nodes[v.FindNode(name)]
 	left := leftAfterSeparation(n)
 	if v.IsPVE() {

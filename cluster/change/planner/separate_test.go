@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -74,7 +73,7 @@ func TestSeparateIsTakenBackWhole(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n3").SetFile("/var/lib/corosync/ringid_3", "7")
 	before := w.Machine("n3").Files()
-	p, err := dryrun.SeparateWith(cluster.SeparateSpec{Node: "n3", KeepKey: true}, w.View(t))
+	p, err := dryrun.SeparateWith(planner.SeparateSpec{Node: "n3", KeepKey: true}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,13 +205,13 @@ func TestEachSideOfASeparationKeepsItsOwnGuests(t *testing.T) {
 func TestDestroyKeepsTheGuestsOfADeadNode(t *testing.T) {
 	w := withOneGuestEach(t)
 	w.Lose("n3")
-	mustDestroy(t, w, "n1", cluster.DestroySpec{Name: "prod", Offline: true}, "n1", "n2")
+	mustDestroy(t, w, "n1", planner.DestroySpec{Name: "prod", Offline: true}, "n1", "n2")
 	checkGuests(t, w, map[string]string{"n1": "n1 n3", "n2": "n2 n3"})
 }
 
 func leftToDo(v *view.View) []string {
 	var texts []string
-	for _, remedy := range planner.LeftToDo("n3", v) {
+	for _, remedy := range planner.LeftToDo("n3", v, nil) {
 		texts = append(texts, remedy.String())
 	}
 	return texts

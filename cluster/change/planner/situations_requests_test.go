@@ -87,7 +87,7 @@ func (a asker) askForAdditions() {
 	spare := a.Spares[0].Node
 	links := clustertest.Request().Links[:max(1, len(a.View.Conf.Config().Links()))]
 	add := func(s planner.AddSpec, v *view.View) (*node.Plan, error) {
-		return planner.Add(s, v, a.Spares[:len(s.Nodes)], clustertest.Key)
+		return planner.Add(s, v, a.Spares[:len(s.Nodes)], clustertest.Key, pacemaker.Handover{})
 	}
 	askEach(a, "add", add, []planner.AddSpec{
 		{Nodes: a.nodeSpecs(spare), Wait: true},
@@ -100,7 +100,7 @@ func (a asker) askForAdditions() {
 	}
 	for _, spare := range a.OddSpares {
 		a.judge("add "+spare.Name, func() (*node.Plan, error) {
-			return planner.Add(planner.AddSpec{Nodes: a.nodeSpecs(spare.Facts.Node)}, a.View, []*node.Facts{spare.Facts}, clustertest.Key)
+			return planner.Add(planner.AddSpec{Nodes: a.nodeSpecs(spare.Facts.Node)}, a.View, []*node.Facts{spare.Facts}, clustertest.Key, pacemaker.Handover{})
 		})
 		a.judge("create "+spare.Name, func() (*node.Plan, error) {
 			return planCreate(clustertest.Request(spare.Facts.Node, a.Spares[1].Node), []*node.Facts{spare.Facts, a.Spares[1]})
@@ -108,7 +108,7 @@ func (a asker) askForAdditions() {
 	}
 	if f := a.View.Node(a.last).Facts; f != nil {
 		a.judge("add again", func() (*node.Plan, error) {
-			return planner.Add(planner.AddSpec{Nodes: a.nodeSpecs(a.last)}, a.View, []*node.Facts{f}, clustertest.Key)
+			return planner.Add(planner.AddSpec{Nodes: a.nodeSpecs(a.last)}, a.View, []*node.Facts{f}, clustertest.Key, pacemaker.Handover{})
 		})
 	}
 

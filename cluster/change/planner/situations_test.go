@@ -125,7 +125,7 @@ func addAftermath(answers *tally.Tally, s clustertest.Situation, command string,
 	case "destroy":
 		answers.AddFields("left", planner.LeftAfterDestroy(p, s.View, nil))
 	case "separate":
-		answers.AddFields("left", planner.LeftToDo("n2", s.View))
+		answers.AddFields("left", planner.LeftToDo("n2", s.View, nil))
 	case "add", "delnode", "qdevice", "stop":
 		for _, f := range view.After(s.View, p, s.Spares).ReachedFacts() {
 			answers.AddFields("after.unit", f.Units)

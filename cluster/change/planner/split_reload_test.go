@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/cluster/votes/votequorum"
+	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/internal/lists"
 	"clusterctl/test/clustertest"
@@ -126,7 +127,7 @@ func sweptCommands(v *view.View, spares []*node.Facts) []sweptCommand {
 	for _, joining := range [][]string{{first}, {first, second}, {first + ",votes=3"}} {
 		r := clustertest.Request(joining...)
 		add("add "+strings.Join(joining, " "), func() (*node.Plan, error) {
-			return planner.Add(planner.AddSpec{Nodes: r.Nodes, Links: r.Links}, v, spares[:len(joining)], clustertest.Key)
+			return planner.Add(planner.AddSpec{Nodes: r.Nodes, Links: r.Links}, v, spares[:len(joining)], clustertest.Key, pacemaker.Handover{})
 		})
 	}
 

@@ -29,7 +29,7 @@ type Cause struct {
 	root RootCause
 }
 
-// ForOutput returns causes as they are printed, and as other programs get them. complete may be nil.
+// ForOutput returns causes as they are printed. complete may be nil.
 func ForOutput(roots []RootCause, complete howto.CompleteCommand) []Cause {
 	causes := make([]Cause, len(roots))
 	for i, c := range roots {

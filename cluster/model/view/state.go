@@ -25,16 +25,6 @@ const (
 	Unreachable                  // nothing is known: it may be off, or cut off from clusterctl and from the other nodes
 )
 
-// IsKnown reports whether the state rules out that the node is in a partition which clusterctl does not see.
-func (s NodeState) IsKnown() bool {
-	switch s {
-	case Member, Apart, Stopped:
-		return true
-	case Unreadable, Unreachable:
-	}
-	return false
-}
-
 // IsInPartition reports whether corosync is known to run on the node, even if only the other nodes say so.
 func (s NodeState) IsInPartition() bool {
 	switch s {

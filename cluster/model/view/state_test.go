@@ -146,7 +146,7 @@ func TestDestroyOfflineWarnsOfANodeThatIsUp(t *testing.T) {
 func TestStartAllDoesNotMissAMember(t *testing.T) {
 	for name, a := range absences {
 		ps := planner.NotStarted((*view.View)(a.viewOf(t, 3)))
-		if ps.HasCode(problem.CodeAbsent, "n3") == a.state.IsKnown() || advises(ps, causeRemedy) != (a.state == view.Unreadable) {
+		if ps.HasCode(problem.CodeAbsent, "n3") != (a.state == view.Unreadable || a.state == view.Unreachable) || advises(ps, causeRemedy) != (a.state == view.Unreadable) {
 			t.Errorf("%s: %v", name, ps)
 		}
 	}

@@ -43,17 +43,6 @@ func (v *View) ReachedFacts() []*node.Facts {
 	return fs
 }
 
-// Planned is called when the plan is made. It frees data that only planning needs:
-// what corosync reports about links and keys. That data grows with the square of
-// the number of nodes.
-func (v *View) Planned() {
-	for _, f := range v.ReachedFacts() {
-		if f.Runtime != nil {
-			f.Runtime = f.Runtime.QuorumOnly()
-		}
-	}
-}
-
 // EffectiveConfig returns what the configuration means to the version of corosync
 // that the nodes have. Conf.Config() is enough for what all versions read alike, such as
 // names and votes. Nodes without an id in the file get the id that corosync has

@@ -65,7 +65,7 @@ func TestCarelessReadsAreFound(t *testing.T) {
 }
 
 func TestEveryReaderDecidesWhatAFailureMeans(t *testing.T) {
-	exempt := []string{"../../../internal/cli/", "../section.go"}
+	exempt := []string{"../../../internal/cli/", "../../../cluster/node/section.go"}
 	check := func(path string, _ fs.DirEntry, err error) error {
 		isExempt := slices.ContainsFunc(exempt, func(prefix string) bool { return strings.HasPrefix(filepath.ToSlash(path), prefix) })
 		if err != nil || isExempt || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
@@ -80,7 +80,7 @@ func TestEveryReaderDecidesWhatAFailureMeans(t *testing.T) {
 		}
 		return nil
 	}
-	for _, root := range []string{"../..", "../../../internal"} {
+	for _, root := range []string{"../../../cluster", "../../../internal"} {
 		if err := filepath.WalkDir(root, check); err != nil {
 			t.Fatal(err)
 		}

@@ -73,11 +73,11 @@ func SetMigration(s pve.MigrationSpec, v *view.View) (*node.Plan, pve.Migration,
 }
 
 func Separate(name string, v *view.View) (*node.Plan, error) {
-	return planOn(machinesOf(v), (*cluster.Client).Separate, name)
+	return SeparateWith(planner.SeparateSpec{Node: name}, v)
 }
 
-func SeparateWith(s cluster.SeparateSpec, v *view.View) (*node.Plan, error) {
-	return planOn(machinesOf(v), (*cluster.Client).SeparateWith, s)
+func SeparateWith(s planner.SeparateSpec, v *view.View) (*node.Plan, error) {
+	return planOn(machinesOf(v), (*cluster.Client).Separate, s)
 }
 
 func ChangeConf(s planner.ConfSpec, v *view.View) (*node.Plan, error) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
@@ -209,7 +209,7 @@ func TestNodeTheWorkOfAnUnfencedNodeIsDown(t *testing.T) {
 	c.On("n2", nftRule("output", "meta l4proto udp udp dport != 5405 reject"))
 	c.Try(c.Node("n1").Kill(t.Context()))
 	c.Await("the shop is reported as down", func() bool {
-		return slices.ContainsFunc(c.Status().Impact, func(i cluster.Impact) bool { return i.ID == "shop" && i.Node == "n1" })
+		return slices.ContainsFunc(c.Status().Impact, func(i status.Impact) bool { return i.ID == "shop" && i.Node == "n1" })
 	})
 	c.Shows(cli.ExitBad, "status")
 	c.Mentions(c.Ctl("status", "-o", "prometheus"), `id="shop"`)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -19,9 +19,9 @@ import (
 )
 
 // tellsOf checks that events has an incident on a node. A busy machine adds others.
-func tellsOf(s *site.Site, h cluster.EventHistory, cause, node string) {
+func tellsOf(s *site.Site, h events.History, cause, node string) {
 	s.T.Helper()
-	isIt := func(i cluster.Incident) bool { return string(i.Cause) == cause && slices.Contains(i.Nodes, node) }
+	isIt := func(i events.Incident) bool { return string(i.Cause) == cause && slices.Contains(i.Nodes, node) }
 	if !slices.ContainsFunc(h.Incidents, isIt) {
 		s.T.Errorf("no incident %s on %s: %+v", cause, node, h.Incidents)
 	}
@@ -69,7 +69,7 @@ func TestNodeEvents(t *testing.T) {
 	s.On("n3", "journalctl --sync")
 	s.Try(s.Node("n3").Kill(t.Context()))
 	s.SeesMembers("n1", 2)
-	if h := s.History(); !slices.ContainsFunc(h.Gaps, func(g cluster.Gap) bool { return g.Node == "n3" && g.To.Equal(h.Until) }) {
+	if h := s.History(); !slices.ContainsFunc(h.Gaps, func(g events.Gap) bool { return g.Node == "n3" && g.To.Equal(h.Until) }) {
 		t.Errorf("the node that is down has no gap: %+v", h.Gaps)
 	}
 	s.Try(s.Node("n3").Boot(t.Context()))

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -57,7 +57,7 @@ func TestNodeMetricsAndReport(t *testing.T) {
 
 	s.Await("the report names the link that failed", func() bool { // on a busy machine, a pause of a node may explain it
 		failLinkOnce(s)
-		return slices.ContainsFunc(reportedIncidents(s), func(i cluster.Incident) bool {
+		return slices.ContainsFunc(reportedIncidents(s), func(i events.Incident) bool {
 			return i.Cause == "link-down" && *i.Link == 1 && slices.Contains(i.Nodes, "n3")
 		})
 	})
@@ -141,9 +141,9 @@ func loggedFailures(s *site.Site) []string {
 	return all
 }
 
-func reportedIncidents(s *site.Site) []cluster.Incident {
+func reportedIncidents(s *site.Site) []events.Incident {
 	s.T.Helper()
-	var data struct{ Incidents []cluster.Incident }
+	var data struct{ Incidents []events.Incident }
 	s.Try(json.Unmarshal([]byte(s.Must(cli.ExitOK, "report", "-", "-o", "json").Out), &data))
 	return data.Incidents
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -23,13 +23,13 @@ func filtered(s *site.Site, says string, nodes []string, plant, provoke func()) 
 	plant()
 	s.Await("events says: "+says, func() bool {
 		provoke()
-		return slices.ContainsFunc(s.History("--since", since).Incidents, func(i cluster.Incident) bool {
+		return slices.ContainsFunc(s.History("--since", since).Incidents, func(i events.Incident) bool {
 			return strings.Contains(i.Message, says)
 		})
 	})
 	s.Try(s.Node("n3").Firewall(s.T.Context()))
 	s.AwaitWhole(1)
-	incidents := slices.DeleteFunc(s.History("--since", since).Incidents, func(i cluster.Incident) bool {
+	incidents := slices.DeleteFunc(s.History("--since", since).Incidents, func(i events.Incident) bool {
 		return i.Cause == "frozen" // a busy machine does that
 	})
 	if len(incidents) != 1 || incidents[0].Cause != "network" || !slices.Equal(incidents[0].Nodes, nodes) {

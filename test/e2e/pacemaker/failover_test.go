@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/whatif"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
 	"clusterctl/test/e2e/site"
@@ -67,7 +67,7 @@ func bootAfterCrash(s *site.Site, name string) {
 }
 
 // forecastOf returns all that an outcome says about a resource.
-func forecastOf(o cluster.FailureOutcome, id string) string {
+func forecastOf(o whatif.Outcome, id string) string {
 	said := lists.Filter(o.Unknown, func(text string) bool { return slices.Contains(strings.Fields(text), id) })
 	for _, stop := range o.Stops {
 		if stop.ID == id {
@@ -128,7 +128,7 @@ func TestNodeTheTargetCannotRunAResource(t *testing.T) {
 	awaitServices(s)
 
 	const noNetwork = "address cannot start on n2: no interface has an address in the same subnet as 10.99.50.100"
-	o := whatif(s, "node n3")[0]
+	o := askWhatIf(s, "node n3")[0]
 	for _, c := range services {
 		if got := forecastOf(o, c.id); !strings.Contains(got, c.forecast) || c.answer != "" && got != c.forecast {
 			t.Errorf("%s: want %q, got %q", c.id, c.forecast, got)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/upgrade"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -153,8 +153,8 @@ systemd-run -q `+m.program+` $options update blocker`)
 // wantForecast compares the packages in the JSON of an upgrade of one node.
 func wantForecast(s *site.Site, r site.Result, forecast string) {
 	s.T.Helper()
-	var want cluster.NodeForecast
-	var got struct{ Forecast [1]cluster.NodeForecast }
+	var want upgrade.Forecast
+	var got struct{ Forecast [1]upgrade.Forecast }
 	s.Try(json.Unmarshal([]byte(forecast), &want), json.Unmarshal([]byte(r.Out), &got))
 	if diff := cmp.Diff(want.Packages, got.Forecast[0].Packages) + cmp.Diff(want.Withheld, got.Forecast[0].Withheld); diff != "" {
 		s.T.Errorf("the forecast (-want +got):\n%s", diff)

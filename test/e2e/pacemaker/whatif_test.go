@@ -17,7 +17,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/whatif"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -115,14 +115,14 @@ func newTrialSite(t *testing.T, c trialCluster) trialSite {
 	return trialSite{s, c, fencing}
 }
 
-func whatif(s *site.Site, failure string) []cluster.FailureOutcome {
+func askWhatIf(s *site.Site, failure string) []whatif.Outcome {
 	s.T.Helper()
 	r := s.Ctl(append([]string{"whatif", "-o", "json"}, strings.Fields(failure)...)...)
-	var document struct{ Failures []cluster.FailureOutcome }
+	var document struct{ Failures []whatif.Outcome }
 	if err := json.Unmarshal([]byte(r.Out), &document); err != nil {
 		s.T.Fatalf("%v: %v", err, r)
 	}
-	isBad := slices.ContainsFunc(document.Failures, func(o cluster.FailureOutcome) bool { return !o.Survived })
+	isBad := slices.ContainsFunc(document.Failures, func(o whatif.Outcome) bool { return !o.Survived })
 	if r.Code != map[bool]int{true: cli.ExitBad}[isBad] {
 		s.T.Errorf("the exit code does not fit: %v", r)
 	}
@@ -166,7 +166,7 @@ func (s trialSite) observe(kind string, isMembershipKept bool) aftermath {
 }
 
 // strike makes a failure happen by the lab's own means. A machine that loses power closes no connection.
-func (s trialSite) strike(o cluster.FailureOutcome) {
+func (s trialSite) strike(o whatif.Outcome) {
 	ctx := s.T.Context()
 	if o.Kind == "arbiter" {
 		s.Try(s.Arbiter().CutAll(ctx))
@@ -214,7 +214,7 @@ func (s trialSite) mend() {
 // tryFailure asks whatif, makes the failure happen, and compares. It returns the seconds of the forecast, and the real ones.
 func (s trialSite) tryFailure(failure string) (forecast, took float64) {
 	s.T.Helper()
-	o := whatif(s.Site, failure)[0]
+	o := askWhatIf(s.Site, failure)[0]
 	if len(o.Unknown) > 0 {
 		s.T.Fatalf("%s: %+v", failure, o)
 	}

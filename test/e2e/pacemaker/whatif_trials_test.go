@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/node/script"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
@@ -79,7 +79,7 @@ func failAsForecast(t *testing.T, clusters []clusterFailures) {
 func (s trialSite) finds(plant, remove, node, words string) {
 	s.T.Helper()
 	s.On("n1", plant+" && crm_resource --wait")
-	bad := slices.DeleteFunc(whatif(s.Site, ""), func(o cluster.FailureOutcome) bool { return o.Survived })
+	bad := slices.DeleteFunc(askWhatIf(s.Site, ""), func(o whatif.Outcome) bool { return o.Survived })
 	if len(bad) != 1 || bad[0].String() != "node "+node || !strings.Contains(fmt.Sprint(bad[0].Harms, bad[0].Stops), words) {
 		s.T.Errorf("want %q for %s, got %#v", words, node, bad)
 	}

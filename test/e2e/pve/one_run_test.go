@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
@@ -212,7 +212,7 @@ func TestNodePVEAReinstalledNodeHasLostItsDisksAndItsKey(t *testing.T) {
 	}
 
 	t.Log(s.Must(cli.ExitBad, "-H", "n2", "doctor"))
-	var diagnosis struct{ Impact []cluster.Impact }
+	var diagnosis struct{ Impact []status.Impact }
 	s.Try(json.Unmarshal([]byte(s.Ctl("-H", "n2", "doctor", "-o", "json").Out), &diagnosis))
 	if len(diagnosis.Impact) != 1 || diagnosis.Impact[0].ID != "vm:100" {
 		t.Errorf("doctor's impact is %v", diagnosis.Impact)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
+	"clusterctl/cluster/change/desired"
 	"clusterctl/internal/cli"
 )
 
@@ -24,7 +24,7 @@ func (s *Site) ClusterFile(text string) string {
 // Applied is a part of the JSON of apply.
 type Applied struct {
 	Changed     bool
-	Differences []cluster.Difference
+	Differences []desired.Difference
 	Plans       []struct{ What string }
 }
 

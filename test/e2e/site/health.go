@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster"
 	"clusterctl/cluster/assess/netcheck"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
+	"clusterctl/cluster/diagnose/events"
 	"clusterctl/internal/cli"
 	"clusterctl/quorum"
 	"clusterctl/test/lab"
@@ -301,9 +301,9 @@ func (s *Site) Causes(args ...string) []doctor.Cause {
 }
 
 // History returns what events reports.
-func (s *Site) History(args ...string) cluster.EventHistory {
+func (s *Site) History(args ...string) events.History {
 	s.T.Helper()
-	var h cluster.EventHistory
+	var h events.History
 	r := s.Must(cli.ExitOK, append([]string{"events", "-o", "json", "--connect-timeout", "2s"}, args...)...)
 	if err := json.Unmarshal([]byte(r.Out), &h); err != nil {
 		s.T.Fatalf("events: %v\n%v", err, r)

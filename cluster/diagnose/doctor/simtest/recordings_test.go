@@ -26,7 +26,7 @@ func TestRecordedClustersGetTheirRepair(t *testing.T) {
 				t.Fatal(err)
 			}
 			client, ctx := r.Replay(t.Context())
-			d, err := client.DiagnoseWithPast(ctx, r.SeedNodes())
+			d, err := client.Diagnose(ctx, r.SeedNodes())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -75,7 +75,7 @@ func planHandover(t *testing.T, w *clustertest.World, members [3]host, n4 host, 
 		t.Fatal(err)
 	}
 	specs, _ := machine.ParseNodes([]string{"n4,link0=10.0.0.4,link1=10.0.1.4"})
-	return planner.AddWith(planner.AddSpec{Nodes: specs}, v, []*node.Facts{f}, clustertest.Key, handover)
+	return planner.Add(planner.AddSpec{Nodes: specs}, v, []*node.Facts{f}, clustertest.Key, handover)
 }
 
 // plannedFile returns what a plan puts at a path, or "".

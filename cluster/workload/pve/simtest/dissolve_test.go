@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/test/clustertest"
 )
@@ -46,7 +47,8 @@ func planAddOfN3(t *testing.T, w *clustertest.World, keepsGuests bool) (*node.Pl
 	facts[0].PVE.Guests = []string{"100"}
 	nodes := map[string]node.Node{"n1": databaseNode{db: w.Machine("n1").Database()}, "n3": databaseNode{db: w.Machine("n3").Database()}}
 	s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}, KeepGuests: keepsGuests}
-	return planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts, nodes)), v, facts, clustertest.Key)
+	s.Databases = pve.ReadForJoin(t.Context(), v, facts, nodes)
+	return planner.Add(s, v, facts, clustertest.Key, pacemaker.Handover{})
 }
 
 func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/test/clustertest"
 )
@@ -28,11 +29,13 @@ func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 			var err error
 			if command == "add" {
 				s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n4"}}, KeepGuests: keepsGuests}
-				_, err = planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts[1:], nodes)), v, facts[1:], clustertest.Key)
+				s.Databases = pve.ReadForJoin(t.Context(), v, facts[1:], nodes)
+				_, err = planner.Add(s, v, facts[1:], clustertest.Key, pacemaker.Handover{})
 			} else {
 				s := clustertest.Request("n3", "n4")
 				s.KeepGuests = keepsGuests
-				_, err = planner.Create(planner.CreateWithDatabases(s, pve.ReadForJoin(t.Context(), nil, facts, nodes)), facts, clustertest.Key)
+				s.Databases = pve.ReadForJoin(t.Context(), nil, facts, nodes)
+				_, err = planner.Create(s, facts, clustertest.Key)
 			}
 			return problem.ProblemsOf(err).Errors()
 		}

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
@@ -248,7 +249,7 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 		f.Runtime.Quorum.Quorate = true
 		force.Nodes, _ = machine.ParseNodes([]string{"n3"})
 		// A Client would report a split brain before it plans.
-		_, err := planner.Add(force, (*view.View)(w.ExaminedView(t)), []*node.Facts{f}, clustertest.Key)
+		_, err := planner.Add(force, (*view.View)(w.ExaminedView(t)), []*node.Facts{f}, clustertest.Key, pacemaker.Handover{})
 		if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeLiveMember && p.Node == "n3" }) {
 			t.Errorf("got %v", err)
 		}

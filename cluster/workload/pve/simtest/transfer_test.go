@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/test/clustertest"
 )
@@ -426,7 +427,8 @@ func TestAFailedJoinLeavesTheGuestsOnTheMachineAlone(t *testing.T) {
 		facts[0].PVE.Guests = []string{"100"}
 		nodes := map[string]node.Node{"n1": databaseNode{db: clusters}, "n3": databaseNode{db: own}}
 		s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}, KeepGuests: true}
-		p, err := planner.Add(planner.AddWithDatabases(s, pve.ReadForJoin(t.Context(), v, facts, nodes)), v, facts, clustertest.Key)
+		s.Databases = pve.ReadForJoin(t.Context(), v, facts, nodes)
+		p, err := planner.Add(s, v, facts, clustertest.Key, pacemaker.Handover{})
 		if err != nil {
 			t.Fatal(err)
 		}
