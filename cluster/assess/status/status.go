@@ -185,9 +185,9 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 	if len(ofClients) > 0 {
 		s.Quorum.Survives = 0
 	}
-	ha := pve.ReadHA(v)
-	s.addHA(v, ha)
-	pve.DiagnoseHA(&ofClients, v, ha)
+	haState := pve.ReadHA(v)
+	s.addHA(v, haState)
+	pve.DiagnoseHA(&ofClients, v, haState)
 	pve.DiagnoseMissedStarts(&ofClients, v)
 	if s.Quorum.Survives > 0 {
 		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), pve.FindCaveat(v))
@@ -324,18 +324,18 @@ type HANode struct {
 }
 
 // addHA adds the state of HA, if this is Proxmox VE.
-func (s *Status) addHA(v *view.View, ha pve.HAState) {
-	if ha.Master == "" {
+func (s *Status) addHA(v *view.View, haState pve.HAState) {
+	if haState.Master == "" {
 		return
 	}
-	s.HA = &HA{Master: ha.Master, Disarmed: ha.Disarm, Nodes: []HANode{}, Guests: append([]pve.Guest{}, ha.Guests...)}
+	s.HA = &HA{Master: haState.Master, Disarmed: haState.Disarm, Nodes: []HANode{}, Guests: append([]pve.Guest{}, haState.Guests...)}
 	for _, name := range v.Names() {
-		n := HANode{Name: name, State: ha.Nodes[name].State, Maintenance: ha.IsInMaintenance(name), Drained: ha.IsDrained(name)}
+		n := HANode{Name: name, State: haState.Nodes[name].State, Maintenance: haState.IsInMaintenance(name), Drained: haState.IsDrained(name)}
 		if n.State == "" {
 			n.State = "unknown"
 		}
 		if n.Maintenance {
-			n.Drain = ha.DescribeDrain(name)
+			n.Drain = haState.DescribeDrain(name)
 		}
 		s.HA.Nodes = append(s.HA.Nodes, n)
 	}

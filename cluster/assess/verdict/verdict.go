@@ -397,18 +397,18 @@ func (j *judge) judgeDrain(n *view.Node) {
 	}
 
 	// If no guest moves, it is enough that the state of HA can be read.
-	ha := pve.ReadHA(j.v)
-	if leavesGuestsAlone(j.stop) && ha.Err == nil {
+	haState := pve.ReadHA(j.v)
+	if leavesGuestsAlone(j.stop) && haState.Err == nil {
 		return
 	}
-	isDrainedByHA := !j.stop.IsWholeCluster && len(ha.Guests) > 0 && n.Facts.Units[pve.LrmUnit].Running()
+	isDrainedByHA := !j.stop.IsWholeCluster && len(haState.Guests) > 0 && n.Facts.Units[pve.LrmUnit].Running()
 	if p := j.v.PartitionOf(n); isDrainedByHA && (p == nil || !p.IsQuorate()) {
 		remedy := howto.Join(howto.Step("To find out how to restore quorum, run", howto.Tool("doctor")),
 			howto.OrIf("If the node has to go down now, shut it down with its guests", view.CommandOnNode(n, "systemctl poweroff")))
 		j.Refusals.Add(problem.CodeNotQuorate, n.Name, remedy,
 			"HA cannot put the node in maintenance mode, because the node is not in a quorate partition")
 	}
-	j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, ha, n.Name, j.stop.Nodes) })
+	j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, haState, n.Name, j.stop.Nodes) })
 }
 
 // judgeResources turns the forecast of Pacemaker's scheduler into refusals and outages.

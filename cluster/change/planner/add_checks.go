@@ -135,7 +135,7 @@ func (s AddSpec) checkMachines(ps *problem.Problems, v *view.View, join *view.Jo
 		checkUnused(ps, f, v.Conf.Config().Totem.ClusterName, s.Force, true)
 	}
 
-	s.Databases.CheckFormerMembers(ps, join)
+	pve.CheckFormerMembers(ps, join, s.Databases)
 	s.Databases.FindConflicts(join)
 	companion.CheckJoin(ps, join)
 	s.Databases.CheckJoin(ps, join)

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes. It is a stored format:
@@ -30,6 +31,15 @@ type ParkedEntry struct {
 	HadTwoNode        bool // it was one of a pair with two_node
 
 	section *corosyncconf.Section
+}
+
+// NamesWithParked returns the sorted names of the cluster's nodes, including the parked ones.
+func NamesWithParked(v *View) []string {
+	names := slices.Clone(v.Names())
+	for _, n := range ParkedIn(v.Conf) {
+		names = append(names, n.Label())
+	}
+	return lists.SortedSet(names)
 }
 
 // ParkedIn returns the parked nodes of a configuration. An entry needs a node id and an address. It does not count if the

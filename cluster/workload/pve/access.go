@@ -8,7 +8,7 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// accessLine is a line of user.cfg, split at its colons. It has at least the fields that Proxmox VE writes:
+// AccessLine is a line of user.cfg, split at its colons. It has at least the fields that Proxmox VE writes:
 //
 //	user:NAME:ENABLED:EXPIRES:FIRST-NAME:LAST-NAME:MAIL:COMMENT:SECOND-FACTOR:
 //	token:USER!NAME:EXPIRES:IS-SEPARATED:COMMENT:
@@ -16,43 +16,49 @@ import (
 //	pool:NAME:COMMENT:GUESTS:STORAGE:
 //	role:NAME:PRIVILEGES:
 //	acl:PROPAGATES:PATH:SUBJECTS:ROLES:
-type accessLine []string
+type AccessLine []string
 
-// The positions of fields in an accessLine.
+// The positions of fields in an AccessLine.
 const (
-	userSecondFactor = 8
-	tokenIsSeparated = 3
-	groupUsers       = 2
-	poolGuests       = 3
-	poolStorage      = 4
-	rolePrivileges   = 2
+	UserSecondFactor = 8
+	TokenIsSeparated = 3
+	GroupUsers       = 2
+	PoolGuests       = 3
+	PoolStorage      = 4
+	RolePrivileges   = 2
 	aclPropagates    = 1
 	aclPath          = 2
-	aclSubjects      = 3
-	aclRoles         = 4
+	ACLSubjects      = 3
+	ACLRoles         = 4
 )
 
-const rootUser = "root@pam"
+// RootUser is the user that has every privilege.
+const RootUser = "root@pam"
 
-func (l accessLine) kind() string { return l[0] }
-func (l accessLine) name() string { return l[1] }
+// Kind returns what the line defines: user, token, group, pool, role or acl.
+func (l AccessLine) Kind() string { return l[0] }
 
-func (l accessLine) list(field int) []string { return splitNodeList(l[field]) }
+// Name returns the first field after the kind.
+func (l AccessLine) Name() string { return l[1] }
 
-// with returns a copy in which a field has these words, in the order in which Proxmox VE writes them.
-func (l accessLine) with(field int, words ...string) accessLine {
+// List returns the words of a field.
+func (l AccessLine) List(field int) []string { return SplitNodeList(l[field]) }
+
+// With returns a copy in which a field has these words, in the order in which Proxmox VE writes them.
+func (l AccessLine) With(field int, words ...string) AccessLine {
 	l = slices.Clone(l)
 	l[field] = strings.Join(lists.SortedSet(words), ",")
 	return l
 }
 
-// access is the content of user.cfg.
-type access []accessLine
+// Access is the content of user.cfg.
+type Access []AccessLine
 
-func (db Database) access() access {
+// Access parses user.cfg.
+func (db Database) Access() Access {
 	fieldCounts := map[string]int{"user": 9, "token": 5, "group": 4, "pool": 5, "role": 3, "acl": 5}
-	var all access
-	for line := range strings.Lines(db[usersFile]) {
+	var all Access
+	for line := range strings.Lines(db[UsersFile]) {
 		fields := strings.Split(strings.TrimRight(strings.TrimSpace(line), ":"), ":")
 		if count, isKnown := fieldCounts[fields[0]]; isKnown {
 			all = append(all, append(fields, make([]string, max(0, count-len(fields)))...))
@@ -61,7 +67,7 @@ func (db Database) access() access {
 	return all
 }
 
-func (a access) String() string {
+func (a Access) String() string {
 	var text strings.Builder
 	for _, l := range a {
 		text.WriteString(strings.Join(l, ":") + ":\n")
@@ -69,37 +75,39 @@ func (a access) String() string {
 	return text.String()
 }
 
-func (a access) ofKind(kind string) access {
-	return lists.Filter(a, func(l accessLine) bool { return l.kind() == kind })
+// OfKind returns the lines of one kind, such as user or acl.
+func (a Access) OfKind(kind string) Access {
+	return lists.Filter(a, func(l AccessLine) bool { return l.Kind() == kind })
 }
 
-// listOf returns a field of the line with a kind and a name, or nil.
-func (a access) listOf(kind, name string, field int) []string {
+// ListOf returns a field of the line with a kind and a name, or nil.
+func (a Access) ListOf(kind, name string, field int) []string {
 	for _, l := range a {
-		if l.kind() == kind && l.name() == name {
-			return l.list(field)
+		if l.Kind() == kind && l.Name() == name {
+			return l.List(field)
 		}
 	}
 	return nil
 }
 
-// mentions reports whether any field lists a word, such as a user or a path.
-func (a access) mentions(word string) bool {
-	return slices.ContainsFunc(a, func(l accessLine) bool {
+// Mentions reports whether any field lists a word, such as a user or a path.
+func (a Access) Mentions(word string) bool {
+	return slices.ContainsFunc(a, func(l AccessLine) bool {
 		return slices.Contains(strings.FieldsFunc(strings.Join(l[1:], ","), func(r rune) bool { return r == ',' || r == ';' }), word)
 	})
 }
 
-func (a access) has(kind, name string) bool {
-	return slices.ContainsFunc(a, func(l accessLine) bool { return l.kind() == kind && l.name() == name })
+// Has reports whether there is a line with a kind and a name.
+func (a Access) Has(kind, name string) bool {
+	return slices.ContainsFunc(a, func(l AccessLine) bool { return l.Kind() == kind && l.Name() == name })
 }
 
-// guestIDs returns the guests that have permissions or are in a pool.
-func (a access) guestIDs() (ids []string) {
-	for _, pool := range a.ofKind("pool") {
-		ids = append(ids, pool.list(poolGuests)...)
+// GuestIDs returns the guests that have permissions or are in a pool.
+func (a Access) GuestIDs() (ids []string) {
+	for _, pool := range a.OfKind("pool") {
+		ids = append(ids, pool.List(PoolGuests)...)
 	}
-	for _, acl := range a.ofKind("acl") {
+	for _, acl := range a.OfKind("acl") {
 		if id, isGuest := strings.CutPrefix(acl[aclPath], "/vms/"); isGuest {
 			ids = append(ids, id)
 		}
@@ -107,72 +115,73 @@ func (a access) guestIDs() (ids []string) {
 	return ids
 }
 
-func (a access) withGuestID(old, newID string) access {
+// WithGuestID returns the lines with a new ID for a guest in its pool and its permissions.
+func (a Access) WithGuestID(old, newID string) Access {
 	a = slices.Clone(a)
 	for i, l := range a {
 		switch {
-		case l.kind() == "pool":
-			a[i] = l.with(poolGuests, splitNodeList(replaceInList(l[poolGuests], old, newID))...)
-		case l.kind() == "acl" && l[aclPath] == "/vms/"+old:
-			a[i] = l.with(aclPath, "/vms/"+newID)
+		case l.Kind() == "pool":
+			a[i] = l.With(PoolGuests, SplitNodeList(ReplaceInList(l[PoolGuests], old, newID))...)
+		case l.Kind() == "acl" && l[aclPath] == "/vms/"+old:
+			a[i] = l.With(aclPath, "/vms/"+newID)
 		}
 	}
 	return a
 }
 
-// withoutGuest returns the lines without the permissions on a guest, and without its place in a pool.
-func (a access) withoutGuest(id string) (rest access) {
+// WithoutGuest returns the lines without the permissions on a guest, and without its place in a pool.
+func (a Access) WithoutGuest(id string) (rest Access) {
 	for _, l := range a {
 		switch {
-		case l.kind() == "pool":
-			rest = append(rest, l.with(poolGuests, lists.Without(l.list(poolGuests), []string{id})...))
-		case l.kind() != "acl" || l[aclPath] != "/vms/"+id:
+		case l.Kind() == "pool":
+			rest = append(rest, l.With(PoolGuests, lists.Without(l.List(PoolGuests), []string{id})...))
+		case l.Kind() != "acl" || l[aclPath] != "/vms/"+id:
 			rest = append(rest, l)
 		}
 	}
 	return rest
 }
 
-// noAccess is the role that overrides all others.
-const noAccess = "NoAccess"
+// NoAccess is the role that overrides all others.
+const NoAccess = "NoAccess"
 
-// rolesOn returns the roles of a user, a token or an @group on a guest or a storage, including those from pools
+// RolesOn returns the roles of a user, a token or an @group on a guest or a storage, including those from pools
 // (RPCEnvironment.pm, compile_acl_path).
-func (a access) rolesOn(subject, target string) []string {
+func (a Access) RolesOn(subject, target string) []string {
 	roles := a.rolesAlong(subject, target)
-	members := poolStorage
+	members := PoolStorage
 	if path.Dir(target) == "/vms" {
-		members = poolGuests
+		members = PoolGuests
 	}
-	for _, pool := range a.ofKind("pool") {
-		if slices.Contains(pool.list(members), path.Base(target)) {
-			roles = append(roles, a.rolesAlong(subject, "/pool/"+pool.name())...)
+	for _, pool := range a.OfKind("pool") {
+		if slices.Contains(pool.List(members), path.Base(target)) {
+			roles = append(roles, a.rolesAlong(subject, "/pool/"+pool.Name())...)
 		}
 	}
 
-	if slices.Contains(roles, noAccess) {
-		return []string{noAccess}
+	if slices.Contains(roles, NoAccess) {
+		return []string{NoAccess}
 	}
 	return lists.SortedSet(roles)
 }
 
 // rolesAlong returns the roles from the deepest level of a path that has any. On each level, a user's own roles replace
 // those of its groups (AccessControl.pm, roles).
-func (a access) rolesAlong(subject, target string) []string {
+func (a Access) rolesAlong(subject, target string) []string {
 	hasSubject := func(name string) bool {
 		group, isGroup := strings.CutPrefix(name, "@")
-		return isGroup && slices.Contains(a.listOf("group", group, groupUsers), subject)
+		return isGroup && slices.Contains(a.ListOf("group", group, GroupUsers), subject)
 	}
 
 	for level := target; ; level = path.Dir(level) {
 		var own, ofGroups []string
 		for _, l := range a {
 			switch {
-			case l.kind() != "acl" || path.Clean(l[aclPath]) != level || level != target && !isTrue(l[aclPropagates]):
-			case slices.Contains(l.list(aclSubjects), subject):
-				own = append(own, l.list(aclRoles)...)
-			case slices.ContainsFunc(l.list(aclSubjects), hasSubject):
-				ofGroups = append(ofGroups, l.list(aclRoles)...)
+			case l.Kind() != "acl" || path.Clean(l[aclPath]) != level || level != target && !IsTrue(l[aclPropagates]):
+			case slices.Contains(l.List(ACLSubjects), subject):
+				own = append(own, l.List(ACLRoles)...)
+			case slices.ContainsFunc(l.List(ACLSubjects), hasSubject):
+				ofGroups = append(ofGroups, l.List(ACLRoles)...)
 			}
 		}
 

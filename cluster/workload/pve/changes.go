@@ -10,7 +10,7 @@ import (
 func AddChanges(e *risk.Effects, before, now *view.View) {
 	ha := ReadHA(now)
 	for _, was := range ReadHA(before).Started() {
-		switch i := ha.findGuest(was.ID); {
+		switch i := ha.FindGuest(was.ID); {
 		case i < 0 || ha.Guests[i].State != "started":
 			e.AddStop(was.ID, "", howto.None)
 		case ha.Guests[i].Node != was.Node:

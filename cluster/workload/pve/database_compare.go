@@ -20,7 +20,7 @@ type Setting struct {
 	File    string // below /etc/pve
 	Differs bool   // the cluster has something else under this name
 
-	content   string // in a form that is equal for equal settings
+	Content   string // in a form that is equal for equal settings
 	isDefault bool   // the installer has made it
 }
 
@@ -30,41 +30,42 @@ type Settings []Setting
 // The kinds of Setting that are listed first.
 const (
 	kindGuest    = "guest"
-	kindStorage  = "storage"
-	kindJob      = "backup job"
+	KindStorage  = "storage"
+	KindJob      = "backup job"
 	kindUser     = "user"
-	kindToken    = "API token"
+	KindToken    = "API token"
 	kindFirewall = "firewall rules in"
 	kindFile     = "file"
 
-	kindHAResource = "HA resource"
+	KindHAResource = "HA resource"
 )
 
 // MissingFrom returns what the node with this host name loses if the cluster's database replaces db.
 // It returns nothing for a fresh installation.
 func (db Database) MissingFrom(cluster Database, hostname string) Settings {
-	return db.missingFrom(cluster, hostname).unlessDefaults()
+	return db.AllMissingFrom(cluster, hostname).UnlessDefaults()
 }
 
-func (db Database) missingFrom(cluster Database, hostname string) Settings {
+// AllMissingFrom is MissingFrom, but also lists the defaults of a fresh installation.
+func (db Database) AllMissingFrom(cluster Database, hostname string) Settings {
 	theirs := map[string]string{}
 	for _, s := range cluster.settings(hostname) {
-		theirs[s.key()] = s.content
+		theirs[s.Key()] = s.Content
 	}
 	// A former member has old copies of the other nodes' guests.
-	wasMember := db.comesFrom(cluster)
+	wasMember := db.ComesFrom(cluster)
 
 	var missing Settings
 	for _, s := range db.settings(hostname) {
-		content, exists := theirs[s.key()]
-		g, isGuest := parseGuestPath(s.File)
-		isOldCopy := wasMember && isGuest && !node.IsHostname(hostname, g.home)
-		if !exists || content != s.content && !isOldCopy {
+		content, exists := theirs[s.Key()]
+		g, isGuest := ParseGuestPath(s.File)
+		isOldCopy := wasMember && isGuest && !node.IsHostname(hostname, g.Home)
+		if !exists || content != s.Content && !isOldCopy {
 			s.Differs = exists
 			missing = append(missing, s)
 		}
 	}
-	order := []string{kindGuest, kindStorage, kindJob, kindUser}
+	order := []string{kindGuest, KindStorage, KindJob, kindUser}
 	rank := func(s Setting) int {
 		if i := slices.Index(order, s.Kind); i >= 0 {
 			return i
@@ -75,8 +76,8 @@ func (db Database) missingFrom(cluster Database, hostname string) Settings {
 	return db.withoutEditsOfDeparture(missing, cluster)
 }
 
-// unlessDefaults returns nil if the installer has made all of the settings.
-func (all Settings) unlessDefaults() Settings {
+// UnlessDefaults returns nil if the installer has made all of the settings.
+func (all Settings) UnlessDefaults() Settings {
 	if !slices.ContainsFunc(all, func(s Setting) bool { return !s.isDefault }) {
 		return nil
 	}
@@ -114,9 +115,11 @@ func (all Settings) String() string {
 	return text.PrintableLine(out.String())
 }
 
-func (s Setting) key() string { return s.Kind + " " + s.Name }
+// Key identifies the setting in any database.
+func (s Setting) Key() string { return s.Kind + " " + s.Name }
 
-const caFile = "pve-root-ca.pem"
+// CAFile is the certificate of the cluster's authority, below /etc/pve.
+const CAFile = "pve-root-ca.pem"
 
 // generatedFile matches what Proxmox VE creates on its own, and creates again in the cluster: keys, certificates, locks and
 // status, and clusterctl's own records. warnOfLostKeys deals with authorized_keys.
@@ -136,31 +139,31 @@ var generatedFile = regexp.MustCompile(`^(` + strings.Join([]string{
 // settings splits the database into what can be compared. Storage counts only if the node can use it.
 func (db Database) settings(hostname string) Settings {
 	all := db.storageSettings(hostname)
-	for _, file := range db.files() {
+	for _, file := range db.Files() {
 		text := db[file]
-		g, isGuest := parseGuestPath(file)
+		g, isGuest := ParseGuestPath(file)
 		switch trimmed := strings.TrimSpace(text); {
 		case isGuest:
-			all = append(all, Setting{Kind: kindGuest, Name: g.id, File: file, content: g.home + "\n" + text})
-		case file == storageFile, generatedFile.MatchString(file), trimmed == "", trimmed == "{}":
-		case file == jobsFile, file == haResourcesFile:
+			all = append(all, Setting{Kind: kindGuest, Name: g.ID, File: file, Content: g.Home + "\n" + text})
+		case file == StorageFile, generatedFile.MatchString(file), trimmed == "", trimmed == "{}":
+		case file == JobsFile, file == HAResourcesFile:
 			all = append(all, db.entrySettings(file)...)
-		case file == cronFile:
-			all = append(all, cronSettings(text)...)
-		case file == usersFile:
+		case file == CronFile:
+			all = append(all, CronSettings(text)...)
+		case file == UsersFile:
 			all = append(all, accessSettings(text)...)
 		case file == path.Base(node.PVEDatacenterPath):
-			all = append(all, datacenterSettings(file, text)...)
+			all = append(all, DatacenterSettings(file, text)...)
 		case path.Ext(file) == ".fw":
-			all = append(all, Setting{Kind: kindFirewall, Name: file, File: file, content: text})
+			all = append(all, Setting{Kind: kindFirewall, Name: file, File: file, Content: text})
 		default:
-			all = append(all, Setting{Kind: kindFile, Name: file, File: file, content: text})
+			all = append(all, Setting{Kind: kindFile, Name: file, File: file, Content: text})
 		}
 	}
 	return all
 }
 
-// installedStorage is the storage that the installer sets up on LVM, ZFS or Btrfs, as storageContent describes it.
+// installedStorage is the storage that the installer sets up on LVM, ZFS or Btrfs, as StorageContent describes it.
 var installedStorage = []string{
 	"local: content=backup,iso,vztmpl path=/var/lib/vz type=dir",
 	"local: content=backup,iso,vztmpl disable=1 path=/var/lib/vz type=dir",
@@ -173,46 +176,48 @@ var installedStorage = []string{
 
 func (db Database) storageSettings(hostname string) Settings {
 	var all Settings
-	for _, e := range db.entries(storageFile) {
-		if !e.isForNode(hostname) {
+	for _, e := range db.Entries(StorageFile) {
+		if !e.IsForNode(hostname) {
 			continue
 		}
-		content := storageContent(e)
+		content := StorageContent(e)
 		withoutImport := strings.Replace(content, "import,", "", 1) // newer installers allow that content type too
-		isDefault := slices.Contains(installedStorage, e.id+": "+withoutImport)
-		all = append(all, Setting{Kind: kindStorage, Name: e.id, File: storageFile, content: content, isDefault: isDefault})
+		isDefault := slices.Contains(installedStorage, e.ID+": "+withoutImport)
+		all = append(all, Setting{Kind: KindStorage, Name: e.ID, File: StorageFile, Content: content, isDefault: isDefault})
 	}
 	return all
 }
 
-// isForNode reports whether a storage's list of nodes, if it has one, includes this one. Proxmox VE ignores that of local.
-func (e entry) isForNode(hostname string) bool {
-	nodes := splitNodeList(e.text("nodes"))
+// IsForNode reports whether a storage's list of nodes, if it has one, includes this one. Proxmox VE ignores that of local.
+func (e Entry) IsForNode(hostname string) bool {
+	nodes := SplitNodeList(e.Text("nodes"))
 	isItself := func(name string) bool { return node.IsHostname(hostname, name) }
-	return len(nodes) == 0 || e.id == localStorage || slices.ContainsFunc(nodes, isItself)
+	return len(nodes) == 0 || e.ID == LocalStorage || slices.ContainsFunc(nodes, isItself)
 }
 
-// storageOptions returns the options of a storage in one spelling, without its list of nodes.
-func storageOptions(e entry) map[string]string {
-	options := e.options()
+// StorageOptions returns the options of a storage in one spelling, without its list of nodes.
+func StorageOptions(e Entry) map[string]string {
+	options := e.Options()
 	delete(options, "nodes")
 	for key, value := range options {
 		options[key] = cmp.Or(value, "1")
 	}
 	for _, offByDefault := range []string{"shared", "disable", "snapshot-as-volume-chain"} {
-		if !isTrue(options[offByDefault]) {
+		if !IsTrue(options[offByDefault]) {
 			delete(options, offByDefault)
 		}
 	}
 	if content, isSet := options["content"]; isSet {
-		options["content"] = strings.Join(slices.Sorted(slices.Values(splitNodeList(content))), ",")
+		options["content"] = strings.Join(slices.Sorted(slices.Values(SplitNodeList(content))), ",")
 	}
 	return options
 }
 
-func storageContent(e entry) string { return joinOptions(storageOptions(e)) }
+// StorageContent returns the options of a storage in a form that is equal for equal storage.
+func StorageContent(e Entry) string { return JoinOptions(StorageOptions(e)) }
 
-func joinOptions(options map[string]string) string {
+// JoinOptions returns the options as key=value words, sorted by key.
+func JoinOptions(options map[string]string) string {
 	var words []string
 	for _, key := range slices.Sorted(maps.Keys(options)) {
 		words = append(words, key+"="+options[key])
@@ -223,12 +228,12 @@ func joinOptions(options map[string]string) string {
 // entrySettings returns the jobs in jobs.cfg, or the guests in HA's resources.cfg.
 func (db Database) entrySettings(file string) Settings {
 	var all Settings
-	for _, e := range db.entries(file) {
-		s := Setting{Kind: e.kind + " job", Name: e.id, File: file, content: joinOptions(e.options())}
-		if file == haResourcesFile {
-			s.Kind, s.Name = kindHAResource, e.kind+":"+e.id
-		} else if e.kind == "vzdump" {
-			s.Kind = kindJob
+	for _, e := range db.Entries(file) {
+		s := Setting{Kind: e.Kind + " job", Name: e.ID, File: file, Content: JoinOptions(e.Options())}
+		if file == HAResourcesFile {
+			s.Kind, s.Name = KindHAResource, e.Kind+":"+e.ID
+		} else if e.Kind == "vzdump" {
+			s.Kind = KindJob
 		}
 		all = append(all, s)
 	}
@@ -238,13 +243,14 @@ func (db Database) entrySettings(file string) Settings {
 // cronJob matches a backup job of Proxmox VE 7.0 and older, and captures its schedule.
 var cronJob = regexp.MustCompile(`^((?:[^#\s]\S*\s+){5})root\s+#?\s*vzdump\b`)
 
-func cronSettings(text string) Settings {
+// CronSettings returns the jobs and other lines of vzdump.cron.
+func CronSettings(text string) Settings {
 	var all Settings
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)
-		s := Setting{Kind: kindFile, Name: cronFile, File: cronFile, content: strings.Join(words, " ")}
+		s := Setting{Kind: kindFile, Name: CronFile, File: CronFile, Content: strings.Join(words, " ")}
 		if match := cronJob.FindStringSubmatch(line); match != nil {
-			s.Kind, s.Name = kindJob, `"`+strings.Join(strings.Fields(match[1]), " ")+`" in `+cronFile
+			s.Kind, s.Name = KindJob, `"`+strings.Join(strings.Fields(match[1]), " ")+`" in `+CronFile
 		} else if len(words) == 0 || words[0][0] == '#' || strings.HasPrefix(words[0], "PATH=") {
 			continue
 		}
@@ -265,27 +271,27 @@ func accessSettings(text string) Settings {
 			continue
 		}
 		fields := append(strings.Split(line, ":"), "", "", "", "")
-		s := Setting{Kind: fields[0], Name: fields[1], File: usersFile, content: line}
+		s := Setting{Kind: fields[0], Name: fields[1], File: UsersFile, Content: line}
 		switch s.Kind {
 		case "":
 			continue
 		case kindUser:
-			s.isDefault = s.Name == rootUser // with the address for mail
+			s.isDefault = s.Name == RootUser // with the address for mail
 		case "group", "pool", "role":
 		case "token":
-			s.Kind = kindToken
+			s.Kind = KindToken
 		case "acl":
 			s.Kind, s.Name = "permission", fields[4]+" for "+fields[3]+" on "+fields[2]
 		default:
-			s.Kind, s.Name = kindFile, usersFile
+			s.Kind, s.Name = kindFile, UsersFile
 		}
 		all = append(all, s)
 	}
 	return all
 }
 
-// datacenterSettings returns the options in datacenter.cfg. Its comments are the notes of the datacenter.
-func datacenterSettings(file, text string) Settings {
+// DatacenterSettings returns the options in datacenter.cfg. Its comments are the notes of the datacenter.
+func DatacenterSettings(file, text string) Settings {
 	const kind = "datacenter option"
 	var all Settings
 	notes := ""
@@ -294,11 +300,11 @@ func datacenterSettings(file, text string) Settings {
 		if strings.HasPrefix(key, "#") {
 			notes += line
 		} else if key != "" {
-			all = append(all, Setting{Kind: kind, Name: key, File: file, content: strings.TrimSpace(value), isDefault: key == "keyboard"})
+			all = append(all, Setting{Kind: kind, Name: key, File: file, Content: strings.TrimSpace(value), isDefault: key == "keyboard"})
 		}
 	}
 	if notes != "" {
-		all = append(all, Setting{Kind: kind, Name: "description", File: file, content: notes})
+		all = append(all, Setting{Kind: kind, Name: "description", File: file, Content: notes})
 	}
 	return all
 }

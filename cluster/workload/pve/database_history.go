@@ -20,9 +20,9 @@ type write struct {
 	writer  node.ID // 0 in local mode
 }
 
-// replica is one node's database, with the last write of each entry.
-type replica struct {
-	files  Database
+// Replica is one node's database, with the last write of each entry.
+type Replica struct {
+	Files  Database
 	writes map[string]write // by path
 	last   write
 	nodeID node.ID
@@ -30,25 +30,25 @@ type replica struct {
 	isRenumbered bool // its corosync.conf does not give the node that id, so a writer may be mistaken for another node
 }
 
-// setNode records the node of the database. Without a corosync.conf, pmxcfs writes in local mode, and so under no id.
-func (r *replica) setNode(listed corosyncconf.Node) {
+// SetNode records the node of the database. Without a corosync.conf, pmxcfs writes in local mode, and so under no id.
+func (r *Replica) SetNode(listed corosyncconf.Node) {
 	r.nodeID = listed.ID
-	if !r.files.has(confFile) {
+	if !r.Files.Has(ConfFile) {
 		return
 	}
 
 	isItself := func(n corosyncconf.Node) bool { return n.ID == listed.ID && n.Name == listed.Name }
-	conf, err := corosyncconf.Parse(node.PVEConfPath, []byte(r.files[confFile]))
+	conf, err := corosyncconf.Parse(node.PVEConfPath, []byte(r.Files[ConfFile]))
 	r.isRenumbered = err != nil || !slices.ContainsFunc(conf.Config().Nodes, isItself)
 }
 
-// compareReplicas orders databases as pmxcfs does. The greatest one replaces the others.
-func compareReplicas(a, b replica) int {
+// CompareReplicas orders databases as pmxcfs does. The greatest one replaces the others.
+func CompareReplicas(a, b Replica) int {
 	return cmp.Or(cmp.Compare(a.last.version, b.last.version), cmp.Compare(a.last.time, b.last.time))
 }
 
 // writesByVersion does not go by paths, because the entries of a renamed directory keep their versions.
-func (r replica) writesByVersion() map[uint64]write {
+func (r Replica) writesByVersion() map[uint64]write {
 	byVersion := map[uint64]write{}
 	for _, w := range r.writes {
 		byVersion[w.version] = w
@@ -56,9 +56,9 @@ func (r replica) writesByVersion() map[uint64]write {
 	return byVersion
 }
 
-// hasLeft reports whether r is provably no earlier state of other. An earlier state has every entry of other that is not
+// HasLeft reports whether r is provably no earlier state of other. An earlier state has every entry of other that is not
 // newer than itself. A node that runs apart soon fails this test, because pve-ha-lrm rewrites its status every few seconds.
-func (r replica) hasLeft(other replica) bool {
+func (r Replica) hasLeft(other Replica) bool {
 	own := r.writesByVersion()
 	for _, w := range other.writes {
 		if w.version <= r.last.version && own[w.version] != w {
@@ -69,8 +69,8 @@ func (r replica) hasLeft(other replica) bool {
 }
 
 // lastCommonVersion returns the highest version that is known to be from the time when both nodes had one database.
-func (r replica) lastCommonVersion(other replica) uint64 {
-	if r.files[caFile] != other.files[caFile] {
+func (r Replica) lastCommonVersion(other Replica) uint64 {
+	if r.Files[CAFile] != other.Files[CAFile] {
 		return 0
 	}
 
@@ -89,53 +89,54 @@ func (r replica) lastCommonVersion(other replica) uint64 {
 	return common
 }
 
-// ownChanges is what was written to one database while it was apart from another.
-type ownChanges struct {
-	guests []string // such as vm:100
-	files  []string // the paths of the other files
+// OwnChanges is what was written to one database while it was apart from another.
+type OwnChanges struct {
+	Guests []string // such as vm:100
+	Files  []string // the paths of the other files
 }
 
-func (c ownChanges) names() []string { return slices.Concat(c.guests, c.files) }
+// Names returns the guests, and then the files.
+func (c OwnChanges) Names() []string { return slices.Concat(c.Guests, c.Files) }
 
-// changesMissingFrom returns what is certain to be lost if other replaces r.
-func (r replica) changesMissingFrom(other replica) ownChanges {
+// ChangesMissingFrom returns what is certain to be lost if other replaces r.
+func (r Replica) ChangesMissingFrom(other Replica) OwnChanges {
 	if !r.hasLeft(other) {
-		return ownChanges{}
+		return OwnChanges{}
 	}
-	return r.changesSinceParting(other)
+	return r.ChangesSinceParting(other)
 }
 
-// changesSinceParting returns what may be lost if other replaces r. That includes the move of a guest.
-func (r replica) changesSinceParting(other replica) ownChanges {
-	var c ownChanges
+// ChangesSinceParting returns what may be lost if other replaces r. That includes the move of a guest.
+func (r Replica) ChangesSinceParting(other Replica) OwnChanges {
+	var c OwnChanges
 	common := r.lastCommonVersion(other)
-	for _, file := range r.files.files() {
-		g, isGuest := parseGuestPath(file)
-		isKept := other.files.has(file) && other.files[file] == r.files[file]
+	for _, file := range r.Files.Files() {
+		g, isGuest := ParseGuestPath(file)
+		isKept := other.Files.Has(file) && other.Files[file] == r.Files[file]
 		switch {
 		case r.writes[file].version <= common, isKept, generatedFile.MatchString(file):
 		case isGuest:
-			c.guests = append(c.guests, g.id)
+			c.Guests = append(c.Guests, g.ID)
 		default:
-			c.files = append(c.files, file)
+			c.Files = append(c.Files, file)
 		}
 	}
-	slices.SortFunc(c.guests, compareGuestIDs)
+	slices.SortFunc(c.Guests, CompareGuestIDs)
 	return c
 }
 
-// possibleDeletions returns the files of other that r may have deleted or moved since they parted. A deletion leaves no entry,
+// PossibleDeletions returns the files of other that r may have deleted or moved since they parted. A deletion leaves no entry,
 // so these may also be files that other has created.
-func (r replica) possibleDeletions(other replica) []string {
+func (r Replica) PossibleDeletions(other Replica) []string {
 	if !r.hasLeft(other) || r.lastCommonVersion(other) == 0 {
 		return nil
 	}
-	return lists.Filter(other.files.files(), func(file string) bool { return !r.files.has(file) && !generatedFile.MatchString(file) })
+	return lists.Filter(other.Files.Files(), func(file string) bool { return !r.Files.Has(file) && !generatedFile.MatchString(file) })
 }
 
-// differsFrom reports whether two databases differ in more than the files that Proxmox VE maintains by itself.
-func (db Database) differsFrom(other Database) bool {
-	return slices.ContainsFunc(slices.Concat(db.files(), other.files()), func(file string) bool {
+// DiffersFrom reports whether two databases differ in more than the files that Proxmox VE maintains by itself.
+func (db Database) DiffersFrom(other Database) bool {
+	return slices.ContainsFunc(slices.Concat(db.Files(), other.Files()), func(file string) bool {
 		return db[file] != other[file] && !generatedFile.MatchString(file)
 	})
 }

@@ -31,6 +31,11 @@ type Databases struct {
 	releases releases
 }
 
+// Of returns a machine's database and the cluster's, or why they cannot be compared.
+func (d Databases) Of(machine string) (own, cluster Database, err error) {
+	return d.own[machine], d.cluster, d.unread[machine]
+}
+
 // ReadForJoin reads the databases of machines that join the members. If members is nil, the first machine's
 // database becomes the cluster's. The cluster's is read only if a machine has something to lose, or other storage.
 func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts, nodes map[string]node.Node) Databases {
@@ -45,7 +50,7 @@ func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts
 	d.releases = readReleases(ctx, members, machines, nodes)
 	hasSettings := func(f *node.Facts) bool {
 		own, isRead := d.own[f.Node]
-		hasOtherStorage := source != nil && source.PVE != nil && own[storageFile] != source.PVE.Files[storageFile]
+		hasOtherStorage := source != nil && source.PVE != nil && own[StorageFile] != source.PVE.Files[StorageFile]
 		return isRead && (hasOtherStorage || len(own.MissingFrom(nil, f.Hostname)) > 0)
 	}
 	if !slices.ContainsFunc(joining, hasSettings) {
@@ -70,14 +75,14 @@ func ReadForJoin(ctx context.Context, members *view.View, machines []*node.Facts
 
 // readMachines reads what the machines have outside their databases, where the databases show that it matters.
 func (d *Databases) readMachines(ctx context.Context, source *node.Facts, joining []*node.Facts, nodes map[string]node.Node) {
-	withGuests := lists.Filter(joining, func(f *node.Facts) bool { return len(d.own[f.Node].guests()) > 0 })
+	withGuests := lists.Filter(joining, func(f *node.Facts) bool { return len(d.own[f.Node].Guests()) > 0 })
 	if len(withGuests) > 0 {
 		withGuests = append(withGuests, source)
 	}
 	d.source = source.Node
 	d.data = readEach(withGuests, func(f *node.Facts) guestData { return readGuestData(ctx, nodes[f.Node]) })
 	d.places = readEach(joining, func(f *node.Facts) storagePlaces {
-		return lookForStorage(ctx, nodes[f.Node], d.cluster.storageUnknownTo(d.own[f.Node], f.Hostname))
+		return lookForStorage(ctx, nodes[f.Node], storageUnknownTo(d.cluster, d.own[f.Node], f.Hostname))
 	})
 }
 

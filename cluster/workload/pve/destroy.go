@@ -12,14 +12,14 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 	if !v.IsPVE() {
 		return
 	}
-	ha := ReadHA(v)
+	haState := ReadHA(v)
 	var guests []string
 	for _, n := range v.Nodes {
 		if n.Conf == nil || n.Facts == nil || n.Facts.PVE == nil {
 			continue
 		}
-		guests = append(guests, requestedOn(n.Facts.PVE, n.Name)...)
-		if ha.ignoresGuestsOf(n.Name) && n.Facts.Units[LrmUnit].Running() {
+		guests = append(guests, RequestedOn(n.Facts.PVE, n.Name)...)
+		if haState.IgnoresGuestsOf(n.Name) && n.Facts.Units[LrmUnit].Running() {
 			ps.Add(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
 				"pve-ha-lrm cannot be stopped because HA is disarmed and has not frozen the guests on this node")
 		}

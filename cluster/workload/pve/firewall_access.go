@@ -16,10 +16,11 @@ type firewallFile map[string][][]string
 
 // ParseFirewall reads the two files. A missing one is empty.
 func ParseFirewall(cluster, host string) Firewall {
-	return Firewall{parseFirewallFile(cluster), parseFirewallFile(host)}
+	return Firewall{ParseFirewallFile(cluster), ParseFirewallFile(host)}
 }
 
-func parseFirewallFile(text string) firewallFile {
+// ParseFirewallFile reads a file such as cluster.fw, without its comments.
+func ParseFirewallFile(text string) firewallFile {
 	file, section := firewallFile{}, ""
 	for line := range strings.Lines(strings.ToLower(text)) {
 		line, _, _ = strings.Cut(line, "#")
@@ -37,7 +38,8 @@ func parseFirewallFile(text string) firewallFile {
 	return file
 }
 
-func (f firewallFile) value(section, name string) string {
+// Value returns the word that follows a name in a section. The last line counts.
+func (f firewallFile) Value(section, name string) string {
 	for _, words := range slices.Backward(f[section]) {
 		if len(words) > 1 && words[0] == name {
 			return words[1]
@@ -48,7 +50,7 @@ func (f firewallFile) value(section, name string) string {
 
 // IsOn reports whether the firewall guards the node itself.
 func (f Firewall) IsOn() bool {
-	return cmp.Or(f.cluster.value("options", "enable"), "0") != "0" && f.host.value("options", "enable") != "0"
+	return cmp.Or(f.cluster.Value("options", "enable"), "0") != "0" && f.host.Value("options", "enable") != "0"
 }
 
 // Connection is a new TCP connection to a management port of a node.
@@ -76,7 +78,7 @@ func (f Firewall) Allows(c Connection) bool {
 			}
 		}
 	}
-	return f.covers("+management", c.From, c) || f.cluster.value("options", "policy_in") == "accept"
+	return f.covers("+management", c.From, c) || f.cluster.Value("options", "policy_in") == "accept"
 }
 
 // matches reports whether the options of a rule apply to a connection.
@@ -137,7 +139,7 @@ func (f Firewall) covers(list string, a netip.Addr, c Connection) bool {
 // hasAddress reports whether an alias, a network, a range or a single address has an address.
 func (f Firewall) hasAddress(word string, a netip.Addr, c Connection) bool {
 	word = strings.TrimPrefix(word, "dc/")
-	word = cmp.Or(f.cluster.value("aliases", word), word)
+	word = cmp.Or(f.cluster.Value("aliases", word), word)
 	if word == "local_network" {
 		return c.To.Contains(a)
 	}

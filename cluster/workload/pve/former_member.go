@@ -27,17 +27,17 @@ type Divergence struct {
 // findDivergence compares the configuration, the firewall rules and the storage of the guests that both sides have.
 func findDivergence(own, cluster Database, hostname string) Divergence {
 	var d Divergence
-	for _, file := range own.files() {
-		g, isGuest := parseGuestPath(file)
-		if !isGuest || !node.IsHostname(hostname, g.home) || !cluster.has(file) {
+	for _, file := range own.Files() {
+		g, isGuest := ParseGuestPath(file)
+		if !isGuest || !node.IsHostname(hostname, g.Home) || !cluster.Has(file) {
 			continue
 		}
-		differing := lists.Filter([]string{file, g.firewall()}, func(name string) bool { return own[name] != cluster[name] })
+		differing := lists.Filter([]string{file, g.Firewall()}, func(name string) bool { return own[name] != cluster[name] })
 		if len(differing) == 0 && hasSameStorage(own, cluster, g) {
 			continue
 		}
-		d.Guests, d.configs = append(d.Guests, g.id), append(d.configs, "/etc/pve/"+file)
-		for _, name := range lists.Filter(differing, cluster.has) {
+		d.Guests, d.configs = append(d.Guests, g.ID), append(d.configs, "/etc/pve/"+file)
+		for _, name := range lists.Filter(differing, cluster.Has) {
 			d.outdated = append(d.outdated, "/etc/pve/"+name)
 		}
 	}
@@ -45,14 +45,14 @@ func findDivergence(own, cluster Database, hostname string) Divergence {
 }
 
 // hasSameStorage reports whether a guest would find its volumes with the cluster's storage.cfg.
-func hasSameStorage(own, cluster Database, g guestFile) bool {
-	for _, e := range own.entries(storageFile) {
-		isUsed := strings.Contains(own[g.path], " "+e.id+":") || strings.Contains(own[g.path], "="+e.id+":")
-		if !isUsed || !e.isForNode(g.home) {
+func hasSameStorage(own, cluster Database, g GuestFile) bool {
+	for _, e := range own.Entries(StorageFile) {
+		isUsed := strings.Contains(own[g.Path], " "+e.ID+":") || strings.Contains(own[g.Path], "="+e.ID+":")
+		if !isUsed || !e.IsForNode(g.Home) {
 			continue
 		}
-		theirs, exists := cluster.findEntry(storageFile, e.id)
-		if !exists || !theirs.isForNode(g.home) || !maps.Equal(storageLocation(e), storageLocation(theirs)) {
+		theirs, exists := cluster.FindEntry(StorageFile, e.ID)
+		if !exists || !theirs.IsForNode(g.Home) || !maps.Equal(StorageLocation(e), StorageLocation(theirs)) {
 			return false
 		}
 	}
@@ -74,7 +74,7 @@ func moveToRoot(paths []string) string {
 }
 
 // CheckFormerMembers refuses a join without --keep-guests that would change the guests of a former member.
-func (d Databases) CheckFormerMembers(ps *problem.Problems, j *view.Joining) {
+func CheckFormerMembers(ps *problem.Problems, j *view.Joining, d Databases) {
 	if j.KeepsGuests {
 		return
 	}
@@ -82,10 +82,10 @@ func (d Databases) CheckFormerMembers(ps *problem.Problems, j *view.Joining) {
 		if f.PVE == nil || len(guestsAtStake(f, j.Members.PVEMember())) == len(f.PVE.Guests) { // checkNoGuests refuses those
 			continue
 		}
-		if err := d.unread[f.Node]; err != nil {
+		if own, cluster, err := d.Of(f.Node); err != nil {
 			ps.Add(problem.CodeGuests, f.Node, howto.Step("Check that sqlite3 is installed and that /run has free space"),
 				"cannot compare the node's guests with the cluster's copies: %v", err)
-		} else if changed := findDivergence(d.own[f.Node], d.cluster, f.Hostname); len(changed.Guests) > 0 {
+		} else if changed := findDivergence(own, cluster, f.Hostname); len(changed.Guests) > 0 {
 			ps.Add(problem.CodeGuests, f.Node, changed.howToRejoin(j.Members, f),
 				"joining would replace the configuration, firewall rules or storage of %s with the cluster's differing copy",
 				problem.AndList(changed.Guests))

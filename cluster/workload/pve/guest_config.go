@@ -30,7 +30,7 @@ type GuestConfig struct {
 
 	cpu      virtualCPU
 	mtus     []nicMTU
-	snippets []Volume     // the files of cicustom
+	Snippets []Volume     // the files of cicustom
 	unread   []string     // see schema.findUnread
 	pending  *GuestConfig // what changes at its next start; nil: nothing
 }
@@ -54,7 +54,7 @@ type Volume struct {
 
 	SkipsReplication bool
 
-	content string // the content type that its storage must allow
+	Content string // the content type that its storage must allow
 }
 
 // Device is a key of a guest's file that needs something of the machine.
@@ -71,7 +71,7 @@ func (c GuestConfig) IsContainer() bool { return strings.HasPrefix(c.ID, "ct:") 
 
 // The keys of a guest's file (QemuServer/Drive.pm, QemuMigrate/Helpers.pm, LXC/Config.pm).
 var (
-	volumeKey = regexp.MustCompile(`^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)\d+|rootfs|cdrom|vmstate)$`)
+	VolumeKey = regexp.MustCompile(`^((ide|sata|scsi|virtio|efidisk|tpmstate|unused|mp)\d+|rootfs|cdrom|vmstate)$`)
 	deviceKey = regexp.MustCompile(`^((usb|hostpci|serial|parallel|virtiofs|dev)\d+|hostusb|hostpci|ivshmem|amd-sev|intel-tdx)$`)
 	netKey    = regexp.MustCompile(`^net\d+$`)
 	macValue  = regexp.MustCompile(`(?i)\b[0-9a-f]{2}(:[0-9a-f]{2}){5}\b`)
@@ -80,8 +80,8 @@ var (
 // defaultMemory is what a guest gets without the key memory, in MiB.
 const defaultMemory = 512
 
-// parseGuestConfigs reads the files of a node's guests. Each line begins with its file and a colon, as grep prints it.
-func parseGuestConfigs(text string) map[string]*GuestConfig {
+// ParseGuestConfigs reads the files of a node's guests. Each line begins with its file and a colon, as grep prints it.
+func ParseGuestConfigs(text string) map[string]*GuestConfig {
 	configs := map[string]*GuestConfig{}
 	var c *GuestConfig
 	var lastFile, section string
@@ -89,12 +89,12 @@ func parseGuestConfigs(text string) map[string]*GuestConfig {
 		file, line, _ := strings.Cut(strings.TrimSpace(line), ":")
 		if file != lastFile {
 			lastFile, section, c = file, "", nil
-			if id := guestIDOf(file); id != "" {
+			if id := GuestIDOf(file); id != "" {
 				c = &GuestConfig{ID: id, Memory: defaultMemory}
 				configs[id] = c
 			}
 		}
-		switch key, value := splitGuestLine(line); {
+		switch key, value := SplitGuestLine(line); {
 		case c == nil:
 		case strings.HasPrefix(line, "["):
 			section = strings.ToLower(line)
@@ -106,8 +106,8 @@ func parseGuestConfigs(text string) map[string]*GuestConfig {
 	return configs
 }
 
-// splitGuestLine returns the key and the value. LXC's own keys may have = instead of the colon.
-func splitGuestLine(line string) (key, value string) {
+// SplitGuestLine returns the key and the value. LXC's own keys may have = instead of the colon.
+func SplitGuestLine(line string) (key, value string) {
 	i := strings.IndexAny(line, ":=")
 	if i < 0 || line[i] == '=' && !strings.HasPrefix(line, "lxc.") {
 		return "", ""
@@ -117,7 +117,7 @@ func splitGuestLine(line string) (key, value string) {
 
 func (c *GuestConfig) addLine(section, key, value string) {
 	isPending := section == "[pending]" || section == "[pve:pending]"
-	if volumeKey.MatchString(key) {
+	if VolumeKey.MatchString(key) {
 		c.addVolume(key, value, section != "" && !isPending)
 	}
 	switch {
@@ -147,86 +147,86 @@ func (c *GuestConfig) set(key, value string) {
 	case key == "tags":
 		c.Tags = strings.FieldsFunc(strings.ToLower(value), func(r rune) bool { return strings.ContainsRune(";, ", r) })
 	case key == "template":
-		c.IsTemplate = isTrue(value)
+		c.IsTemplate = IsTrue(value)
 	case key == "onboot":
-		c.StartsAtBoot = isTrue(value)
+		c.StartsAtBoot = IsTrue(value)
 	case key == "lock":
 		c.Lock = value
 	case key == "memory":
-		if mib, err := strconv.ParseUint(mainOption(value, "current"), 10, 31); err == nil {
+		if mib, err := strconv.ParseUint(MainOption(value, "current"), 10, 31); err == nil {
 			c.Memory = int(mib)
 		}
 	case key == "cicustom":
 		for part := range strings.SplitSeq(value, ",") {
 			_, name, _ := strings.Cut(part, "=")
 			storage, _, _ := strings.Cut(name, ":")
-			c.snippets = append(c.snippets, Volume{Storage: storage, Name: name, content: "snippets"})
+			c.Snippets = append(c.Snippets, Volume{Storage: storage, Name: name, Content: "snippets"})
 		}
 	case key == "hugepages":
 		c.HasHugePages = true
 	case key == "vga":
-		c.HasClipboard = option(value, "clipboard") == "vnc"
-		if mainOption(value, "type") == "virtio-gl" {
+		c.HasClipboard = Option(value, "clipboard") == "vnc"
+		if MainOption(value, "type") == "virtio-gl" {
 			c.Devices = append(c.Devices, Device{Key: "vga (virtio-gl GPU)"})
 		}
 	case strings.HasPrefix(key, "ipconfig"):
 		c.addAddrs(value)
 	case netKey.MatchString(key):
 		c.addAddrs(value)
-		if bridge := option(value, "bridge"); bridge != "" {
+		if bridge := Option(value, "bridge"); bridge != "" {
 			c.addNIC(bridge, value)
 		}
 		if mac := macValue.FindString(value); mac != "" {
 			c.MACs = append(c.MACs, strings.ToLower(mac))
 		}
 	case deviceKey.MatchString(key) && !isOnEveryNode(value):
-		c.Devices = append(c.Devices, Device{Key: key, Mapping: option(value, "mapping")})
+		c.Devices = append(c.Devices, Device{Key: key, Mapping: Option(value, "mapping")})
 	}
 }
 
 func (c *GuestConfig) addNIC(bridge, options string) {
 	c.Bridges = append(c.Bridges, bridge)
 	if c.IsContainer() || strings.Contains(options, "virtio") { // the other models ignore the MTU
-		c.mtus = append(c.mtus, nicMTU{bridge, parseCount(option(options, "mtu"))})
+		c.mtus = append(c.mtus, nicMTU{bridge, ParseCount(Option(options, "mtu"))})
 	}
 }
 
 // isOnEveryNode reports whether the value of a device's key needs no hardware.
 func isOnEveryNode(value string) bool {
-	return slices.Contains([]string{"socket", "spice", "/dev/net/tun", "/dev/fuse"}, strings.ToLower(mainOption(value, "host", "path")))
+	return slices.Contains([]string{"socket", "spice", "/dev/net/tun", "/dev/fuse"}, strings.ToLower(MainOption(value, "host", "path")))
 }
 
-// cloudInitDrive matches the name of the volume that Proxmox VE writes for cloud-init.
-var cloudInitDrive = regexp.MustCompile(`[:/]vm-\d+-cloudinit(\.\w+)?$`)
+// CloudInitDrive matches the name of the volume that Proxmox VE writes for cloud-init.
+var CloudInitDrive = regexp.MustCompile(`[:/]vm-\d+-cloudinit(\.\w+)?$`)
 
 func (c *GuestConfig) addVolume(key, value string, inSnapshot bool) {
-	name := mainOption(value, "file", "volume")
+	name := MainOption(value, "file", "volume")
 	if name == "" || name == "none" {
 		return
 	}
-	v := Volume{Name: name, IsShared: isTrue(option(value, "shared")), InSnapshot: inSnapshot}
+	v := Volume{Name: name, IsShared: IsTrue(Option(value, "shared")), InSnapshot: inSnapshot}
 	if storage, _, ok := strings.Cut(name, ":"); ok && !strings.HasPrefix(name, "/") {
 		v.Storage = storage
 	}
-	v.IsSmall = strings.HasPrefix(key, "tpmstate") || cloudInitDrive.MatchString(name)
-	v.IsUnused, v.SkipsReplication = strings.HasPrefix(key, "unused"), !isTrue(cmp.Or(option(value, "replicate"), "1"))
-	v.IsCD = !v.IsSmall && (option(value, "media") == "cdrom" || name == "cdrom" || key == "cdrom")
+	v.IsSmall = strings.HasPrefix(key, "tpmstate") || CloudInitDrive.MatchString(name)
+	v.IsUnused, v.SkipsReplication = strings.HasPrefix(key, "unused"), !IsTrue(cmp.Or(Option(value, "replicate"), "1"))
+	v.IsCD = !v.IsSmall && (Option(value, "media") == "cdrom" || name == "cdrom" || key == "cdrom")
 	if key == "vmstate" { // the memory of a snapshot is copied like a detached disk, and without --with-local-disks
 		v.IsUnused, v.IsSmall, v.InSnapshot = true, true, false
 	}
 	switch {
 	case c.IsContainer():
-		v.content = "rootdir"
+		v.Content = "rootdir"
 	case strings.HasPrefix(name, v.Storage+":iso/"):
-		v.content = "iso"
+		v.Content = "iso"
 	default:
-		v.content = "images"
+		v.Content = "images"
 	}
 	c.Volumes = append(c.Volumes, v)
 }
 
-// option returns the value of a key in a list such as "virtio=AA:BB,bridge=vmbr0".
-func option(list, key string) string {
+// Option returns the value of a key in a list such as "virtio=AA:BB,bridge=vmbr0".
+func Option(list, key string) string {
 	for part := range strings.SplitSeq(list, ",") {
 		if value, ok := strings.CutPrefix(part, key+"="); ok {
 			return value
@@ -235,11 +235,11 @@ func option(list, key string) string {
 	return ""
 }
 
-// mainOption returns the value that such a list may give without its key.
-func mainOption(list string, keys ...string) string {
+// MainOption returns the value that such a list may give without its key.
+func MainOption(list string, keys ...string) string {
 	value := ""
 	for _, key := range keys {
-		value = cmp.Or(value, option(list, key))
+		value = cmp.Or(value, Option(list, key))
 	}
 	for part := range strings.SplitSeq(list, ",") {
 		if value == "" && !strings.Contains(part, "=") {
@@ -249,14 +249,14 @@ func mainOption(list string, keys ...string) string {
 	return value
 }
 
-// isTrue reads a boolean as Proxmox VE does.
-func isTrue(value string) bool {
+// IsTrue reads a boolean as Proxmox VE does.
+func IsTrue(value string) bool {
 	return slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(value))
 }
 
 func (c *GuestConfig) addAddrs(value string) {
 	for _, key := range []string{"ip", "ip6"} {
-		if prefix, err := netip.ParsePrefix(option(value, key)); err == nil {
+		if prefix, err := netip.ParsePrefix(Option(value, key)); err == nil {
 			c.Addrs = append(c.Addrs, prefix.Addr())
 		}
 	}

@@ -24,7 +24,7 @@ type guestData struct {
 	volumes []storedVolume
 	unread  []storedVolume // the kinds of volume that a storage did not list
 
-	vzdumpDefaults
+	VzdumpDefaults
 }
 
 // storedVolume is a disk or a backup that a storage lists.
@@ -63,7 +63,7 @@ func readGuestData(ctx context.Context, n node.Node) guestData {
 		data.addVolume(line)
 	}
 
-	data.vzdumpDefaults, err = parseVzdumpDefaults(sections)
+	data.VzdumpDefaults, err = ParseVzdumpDefaults(sections)
 	data.err = cmp.Or(r.Err(), err)
 	return data
 }

@@ -35,7 +35,7 @@ func (s *Site) Place(stop risk.Stop, preferred []string) risk.Stop {
 // MaxWorkers returns how many migrations datacenter.cfg allows at a time. If it says nothing, that is one: they may
 // share their network with corosync.
 func (s *Site) MaxWorkers() int {
-	_, text := s.datacenter.lastLine("max_workers")
+	_, text := s.datacenter.LastLine("max_workers")
 	workers, _ := strconv.Atoi(text)
 	return min(max(workers, 1), risk.MaxParallel)
 }
@@ -85,7 +85,7 @@ func (s *Site) forecast(stop risk.Stop, preferred []string, planned map[string]r
 		p.placeOthers(name)
 	}
 	slices.SortFunc(p.Guests, func(a, b risk.Guest) int {
-		return cmp.Or(strings.Compare(a.From, b.From), compareGuestIDs(a.ID, b.ID))
+		return cmp.Or(strings.Compare(a.From, b.From), CompareGuestIDs(a.ID, b.ID))
 	})
 	return p.Forecast
 }
@@ -140,7 +140,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 			Message: fmt.Sprintf("HA may select a node that %s cannot migrate to: %s", g.ID, strings.Join(reasons, "; ")),
 		})
 	}
-	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
+	if i := slices.IndexFunc(g.Devices, Device.IsLeftBehindByHA); i >= 0 {
 		p.Risks = append(p.Risks, risk.Risk{
 			Code: problem.CodeGuests, Subject: g.ID, Remedy: howto.Say(howToFreeOfDevice),
 			Message: fmt.Sprintf("HA will migrate %s without its device %s", g.ID, g.Devices[i].Key),
@@ -156,7 +156,7 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 
 // placeOthers places the guests outside HA, the largest first.
 func (p *placement) placeOthers(from string) {
-	guests := lists.Filter(p.hostOf(from).Guests, func(g RunningGuest) bool { return p.HA.findGuest(g.ID) < 0 })
+	guests := lists.Filter(p.hostOf(from).Guests, func(g RunningGuest) bool { return p.HA.FindGuest(g.ID) < 0 })
 	slices.SortStableFunc(guests, func(a, b RunningGuest) int { return cmp.Compare(b.Needs, a.Needs) })
 	targets := p.availableTargets()
 	for _, g := range guests {
@@ -342,12 +342,12 @@ func howToUnlock(g RunningGuest) string {
 
 // HasGuests reports whether the cluster has any guest, running or not.
 func HasGuests(v *view.View) bool {
-	on := haContact(v)
+	on := HAContact(v)
 	if on == nil {
 		return false
 	}
 	for _, files := range on.Facts.PVE.Homes {
-		if slices.ContainsFunc(files, func(file string) bool { return guestIDOf(file) != "" }) {
+		if slices.ContainsFunc(files, func(file string) bool { return GuestIDOf(file) != "" }) {
 			return true
 		}
 	}
@@ -356,11 +356,11 @@ func HasGuests(v *view.View) bool {
 
 // Displaced returns the guests that are away from a node that wants them back, by the node that has them now.
 func Displaced(v *view.View, n *view.Node, wanted []string) map[string][]string {
-	on := haContact(v)
+	on := HAContact(v)
 	if on == nil {
 		return nil
 	}
-	away, homes, ha := map[string][]string{}, homesOf(on.Facts.PVE), ReadHA(v)
+	away, homes, ha := map[string][]string{}, HomesOf(on.Facts.PVE), ReadHA(v)
 	for _, id := range ha.Unmanaged(wanted) {
 		if home := homes[id]; home != "" && home != n.Name {
 			away[home] = append(away[home], id)

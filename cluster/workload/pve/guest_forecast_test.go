@@ -194,13 +194,13 @@ func TestWhatHADoesWithItsGuests(t *testing.T) {
 			want: "stuck HA rule far does not allow any other node to run the guest",
 		},
 		{
-			file: "vm:1\n", files: texts{"ha/groups.cfg": "group: one\n\tnodes n1\n\trestricted 1\n", haResourcesFile: "vm: 1\n\tgroup one\n"},
+			file: "vm:1\n", files: texts{"ha/groups.cfg": "group: one\n\tnodes n1\n\trestricted 1\n", HAResourcesFile: "vm: 1\n\tgroup one\n"},
 			want: "stuck HA group one does not allow any other node to run the guest",
 		},
 	} {
-		files := texts{managerStatusFile: fmt.Sprintf(status, c.file[:len("vm:1")])}
+		files := texts{ManagerStatusFile: fmt.Sprintf(status, c.file[:len("vm:1")])}
 		maps.Copy(files, c.files)
-		f := siteOf(t, files, withRules(running(c.file), files[haRulesFile]), nil, nil).Forecast(risk.Stop{Nodes: []string{"n1"}}, false)
+		f := siteOf(t, files, withRules(running(c.file), files[HARulesFile]), nil, nil).Forecast(risk.Stop{Nodes: []string{"n1"}}, false)
 		if got := fates(f.Guests); got[len("vm:1 "):] != c.want {
 			t.Errorf("%q, %q: got %q, want %q", c.file, c.files, got, c.want)
 		}

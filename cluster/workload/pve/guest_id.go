@@ -35,14 +35,14 @@ const firstGuestID = 100
 
 func (d Databases) newIDPool(request guestid.Request) *idPool {
 	p := &idPool{request: request, lowest: firstGuestID, isUsed: map[string]bool{}}
-	for _, s := range datacenterSettings("", d.cluster[path.Base(node.PVEDatacenterPath)]) {
+	for _, s := range DatacenterSettings("", d.cluster[path.Base(node.PVEDatacenterPath)]) {
 		if s.Name == "next-id" {
-			p.lowest = max(p.lowest, parseCount(option(s.content, "lower")))
+			p.lowest = max(p.lowest, ParseCount(Option(s.Content, "lower")))
 		}
 	}
 
 	for _, db := range append(slices.Collect(maps.Values(d.own)), d.cluster) {
-		for _, id := range db.mentionedIDs() {
+		for _, id := range mentionedIDs(db) {
 			p.isUsed[id] = true
 		}
 	}
@@ -75,10 +75,10 @@ func (p *idPool) checkAllApplied(ps *problem.Problems) {
 }
 
 // mentionedIDs returns the ids of the guests, and those for which a new guest would inherit something.
-func (db Database) mentionedIDs() (ids []string) {
-	for number, g := range db.guests() {
+func mentionedIDs(db Database) (ids []string) {
+	for number, g := range db.Guests() {
 		ids = append(ids, number)
-		for _, v := range db.guestConfig(g).Volumes {
+		for _, v := range configOf(db, g).Volumes {
 			ids = append(ids, guestid.Owner(v.Name))
 		}
 	}
@@ -87,27 +87,27 @@ func (db Database) mentionedIDs() (ids []string) {
 			ids = append(ids, strings.TrimSuffix(name, ".fw"))
 		}
 	}
-	for _, job := range db.entries(jobsFile) {
-		ids = append(ids, splitNodeList(job.text("vmid")+","+job.text("exclude"))...)
+	for _, job := range db.Entries(JobsFile) {
+		ids = append(ids, SplitNodeList(job.Text("vmid")+","+job.Text("exclude"))...)
 	}
-	for _, e := range append(db.entries(haResourcesFile), db.entries(replicationFile)...) {
-		id, _, _ := strings.Cut(e.id, "-")
+	for _, e := range append(db.Entries(HAResourcesFile), db.Entries(ReplicationFile)...) {
+		id, _, _ := strings.Cut(e.ID, "-")
 		ids = append(ids, id)
 	}
-	return append(ids, db.access().guestIDs()...)
+	return append(ids, db.Access().GuestIDs()...)
 }
 
 // changeTakenIDs gives the guests whose ids are taken new ones, or refuses them.
 func (t *transfer) changeTakenIDs() {
-	clusterGuests := t.cluster.guests()
+	clusterGuests := t.cluster.Guests()
 	for i, g := range t.guests {
-		other, isTaken := clusterGuests[g.number]
-		if !isTaken || other.home == t.home {
+		other, isTaken := clusterGuests[g.Number]
+		if !isTaken || other.Home == t.home {
 			continue
 		}
 
-		newID, isNamed := t.ids.request.NewIDs[g.number]
-		t.ids.applied = append(t.ids.applied, g.number)
+		newID, isNamed := t.ids.request.NewIDs[g.Number]
+		t.ids.applied = append(t.ids.applied, g.Number)
 		switch {
 		case isNamed && t.ids.isUsed[newID]:
 			t.refuseChange(g, howto.Step("Choose another ID, or use --guest-id auto"),
@@ -124,51 +124,52 @@ func (t *transfer) changeTakenIDs() {
 		if isNamed || t.ids.request.IsAuto && !t.wasMember() {
 			t.announceIDChange(g, newID)
 		} else {
-			t.refuse(t.howToFreeID(g, newID, isPossible), "guest ID %s is already in use on %s", g.number, other.home)
+			t.refuse(t.howToFreeID(g, newID, isPossible), "guest ID %s is already in use on %s", g.Number, other.Home)
 		}
 		t.guests[i] = t.forecastIDChange(g, newID)
 	}
 }
 
-func (t *transfer) wasMember() bool { return t.own.comesFrom(t.cluster) }
+func (t *transfer) wasMember() bool { return t.own.ComesFrom(t.cluster) }
 
 // hasOldCopy reports whether the machine has left without a separation, so that its database is an old copy of the cluster's.
-func (t *transfer) hasOldCopy() bool { return t.wasMember() && t.cluster.has("nodes/"+t.home+"/") }
+func (t *transfer) hasOldCopy() bool { return t.wasMember() && t.cluster.Has("nodes/"+t.home+"/") }
 
-func (t *transfer) isRunning(g guestFile) bool { return slices.Contains(t.data.running, t.asNow(g).id) }
+func (t *transfer) isRunning(g GuestFile) bool { return slices.Contains(t.data.running, t.asNow(g).ID) }
 
 // asNow returns a guest with the id that the admin knows it by.
-func (t *transfer) asNow(g guestFile) guestFile {
+func (t *transfer) asNow(g GuestFile) GuestFile {
 	for _, c := range t.idChanges {
-		if c.New == g.number {
-			return g.withNumber(c.Old)
+		if c.New == g.Number {
+			return g.WithNumber(c.Old)
 		}
 	}
 	return g
 }
 
-func (g guestFile) withNumber(number string) guestFile {
-	g, _ = parseGuestPath(path.Dir(g.path) + "/" + number + ".conf")
+// WithNumber returns the file that the guest has under another VMID.
+func (g GuestFile) WithNumber(number string) GuestFile {
+	g, _ = ParseGuestPath(path.Dir(g.Path) + "/" + number + ".conf")
 	return g
 }
 
-func (t *transfer) howToFreeID(g guestFile, free string, isPossible bool) howto.Remedy {
+func (t *transfer) howToFreeID(g GuestFile, free string, isPossible bool) howto.Remedy {
 	use := "use"
 	if !isPossible {
 		use = "first resolve its other problems, and then use"
 	}
 	if !t.wasMember() {
 		return howto.If(fmt.Sprintf("To give the guest a free ID, %s --keep-guests with --guest-id auto or --guest-id %s=%s. "+
-			"If the guest is running, this restarts it", use, g.number, free))
+			"If the guest is running, this restarts it", use, g.Number, free))
 	}
 	return howto.Join(
 		howto.Step("The node used to be in this cluster, so this may be the same guest"),
 		howto.If("If it is the same guest, make sure that it is stopped on the node, and then run this command on the node",
-			howto.Shell("mv /etc/pve/"+g.path+" /root/")),
-		howto.If(fmt.Sprintf("If the guests are different, %s --keep-guests with --guest-id %s=%s", use, g.number, free)))
+			howto.Shell("mv /etc/pve/"+g.Path+" /root/")),
+		howto.If(fmt.Sprintf("If the guests are different, %s --keep-guests with --guest-id %s=%s", use, g.Number, free)))
 }
 
-func (t *transfer) announceIDChange(g guestFile, newID string) {
+func (t *transfer) announceIDChange(g GuestFile, newID string) {
 	warn := func(remedy howto.Remedy, format string, args ...any) {
 		t.ps.Warn(problem.CodeGuestID, t.machine.Node, remedy, format, args...)
 	}
@@ -180,12 +181,12 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 	if clones := t.updatedClones(g, newID); len(clones) > 0 {
 		how += fmt.Sprintf("; this also updates the configuration of %s, without a restart", problem.CountOf(len(clones), "linked clone"))
 	}
-	warn(howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.id, how)
+	warn(howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.ID, how)
 
-	if len(t.data.volumesOf(g.number, true)) > 0 {
+	if len(t.data.volumesOf(g.Number, true)) > 0 {
 		warn(howto.Step("Remove the protection when you no longer need them. On storage that both sides use, some may be the other guest's"),
 			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's",
-			g.id)
+			g.ID)
 		t.checkBackupReaders(g, newID)
 	}
 	if t.memberData.mayHaveBackups(newID, "") {
@@ -194,31 +195,31 @@ func (t *transfer) announceIDChange(g guestFile, newID string) {
 	}
 	if detached := t.detachedVolumes(g); len(detached) > 0 {
 		warn(howto.If("If they belong to this guest, first add them to its configuration on the node",
-			howto.Shell(g.tool()+" rescan --vmid "+g.number)),
-			"these volumes are not in the configuration of %s, so they will keep the old ID: %s", g.id, problem.AndList(detached))
+			howto.Shell(g.Tool()+" rescan --vmid "+g.Number)),
+			"these volumes are not in the configuration of %s, so they will keep the old ID: %s", g.ID, problem.AndList(detached))
 	}
 }
 
 // detachedVolumes returns the disks that are named after a guest, but are not in its configuration.
-func (t *transfer) detachedVolumes(g guestFile) []string {
+func (t *transfer) detachedVolumes(g GuestFile) []string {
 	isAttached := map[string]bool{}
 	for _, volume := range t.ownVolumes(g) {
 		isAttached[guestid.WithoutBase(volume)] = true
 	}
-	return lists.Filter(t.data.volumesOf(g.number, false), func(volume string) bool { return !isAttached[guestid.WithoutBase(volume)] })
+	return lists.Filter(t.data.volumesOf(g.Number, false), func(volume string) bool { return !isAttached[guestid.WithoutBase(volume)] })
 }
 
 // updatedClones returns the configurations that change along with the id of a template, because they name its volumes as their base.
-func (t *transfer) updatedClones(template guestFile, newID string) Database {
+func (t *transfer) updatedClones(template GuestFile, newID string) Database {
 	clones := Database{}
 	volumes := t.ownVolumes(template)
 	for _, g := range t.guests {
-		config := t.own[g.path]
+		config := t.own[g.Path]
 		for _, volume := range volumes {
-			config = guestid.InClone(config, volume, template.number, newID)
+			config = guestid.InClone(config, volume, template.Number, newID)
 		}
-		if config != t.own[g.path] {
-			clones[g.path] = asRewritten(config)
+		if config != t.own[g.Path] {
+			clones[g.Path] = asRewritten(config)
 		}
 	}
 	return clones
@@ -228,36 +229,37 @@ func (t *transfer) updatedClones(template guestFile, newID string) Database {
 func asRewritten(config string) string { return strings.TrimRight(config, "\n") + "\n" }
 
 // forecastIDChange changes the copies of the machine's database, and returns the guest with its new id.
-func (t *transfer) forecastIDChange(g guestFile, newID string) guestFile {
-	kind, _, _ := strings.Cut(g.id, ":")
+func (t *transfer) forecastIDChange(g GuestFile, newID string) GuestFile {
+	kind, _, _ := strings.Cut(g.ID, ":")
 	t.idChanges = append(t.idChanges, op.IDChange{
-		Type: kind, Old: g.number, New: newID, Config: node.Hash([]byte(t.own[g.path])), IsRunning: t.isRunning(g),
+		Type: kind, Old: g.Number, New: newID, Config: node.Hash([]byte(t.own[g.Path])), IsRunning: t.isRunning(g),
 	})
 
-	moved, clones := g.withNumber(newID), t.updatedClones(g, newID)
+	moved, clones := g.WithNumber(newID), t.updatedClones(g, newID)
 	for _, db := range []Database{t.own, t.source} {
 		maps.Copy(db, clones)
-		db[moved.path] = asRewritten(guestid.InConfig(db[g.path], g.number, newID))
-		delete(db, g.path)
-		if db.has(g.firewall()) {
-			db[moved.firewall()] = db[g.firewall()]
-			delete(db, g.firewall())
+		db[moved.Path] = asRewritten(guestid.InConfig(db[g.Path], g.Number, newID))
+		delete(db, g.Path)
+		if db.Has(g.Firewall()) {
+			db[moved.Firewall()] = db[g.Firewall()]
+			delete(db, g.Firewall())
 		}
 	}
 
 	// The machine's own jobs and permissions stay as they are, because the join replaces them.
-	for _, job := range t.own.entries(jobsFile) {
+	for _, job := range t.own.Entries(JobsFile) {
 		for _, key := range []string{"vmid", "exclude"} {
-			job = job.withValue(key, replaceInList(job.text(key), g.number, newID))
+			job = job.WithValue(key, ReplaceInList(job.Text(key), g.Number, newID))
 		}
-		t.own.setEntry(jobsFile, job)
+		t.own.SetEntry(JobsFile, job)
 	}
-	t.own[usersFile] = t.own.access().withGuestID(g.number, newID).String()
+	t.own[UsersFile] = t.own.Access().WithGuestID(g.Number, newID).String()
 	return moved
 }
 
-func replaceInList(list, old, replacement string) string {
-	words := splitNodeList(list)
+// ReplaceInList replaces a word in a list that SplitNodeList reads.
+func ReplaceInList(list, old, replacement string) string {
+	words := SplitNodeList(list)
 	if i := slices.Index(words, old); i >= 0 {
 		words[i] = replacement
 	}
@@ -288,16 +290,16 @@ func ChangeGuestIDs(j *view.Joining) []node.Step {
 
 // checkBackupReaders looks for users who may restore the cluster's guest with the old ID, but not the guest that gives it up.
 // Proxmox VE grants access to a backup by the ID in its name (Storage.pm, check_volume_access).
-func (t *transfer) checkBackupReaders(g guestFile, newID string) {
-	rights := t.cluster.access()
-	readers := lists.Filter(rights.subjects(), func(subject string) bool {
+func (t *transfer) checkBackupReaders(g GuestFile, newID string) {
+	rights := t.cluster.Access()
+	readers := lists.Filter(rights.Subjects(), func(subject string) bool {
 		hasRights := func(id string) bool {
-			return len(lists.Without(rights.effectiveRoles(subject, "/vms/"+id), []string{noAccess})) > 0
+			return len(lists.Without(rights.EffectiveRoles(subject, "/vms/"+id), []string{NoAccess})) > 0
 		}
-		return hasRights(g.number) && !hasRights(newID)
+		return hasRights(g.Number) && !hasRights(newID)
 	})
 	if len(readers) > 0 {
-		t.addHarm(problem.CodeGuestRights, []string{g.id}, howto.Step("First move those backups to a storage that these users cannot read"),
-			"%s may be able to restore the existing backups of %s, which keep the ID of another guest", problem.AndList(readers), g.id)
+		t.addHarm(problem.CodeGuestRights, []string{g.ID}, howto.Step("First move those backups to a storage that these users cannot read"),
+			"%s may be able to restore the existing backups of %s, which keep the ID of another guest", problem.AndList(readers), g.ID)
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // checkIDChange refuses whatever keeps a guest from getting another id, and reports whether there was nothing.
-func (t *transfer) checkIDChange(g guestFile, newID string) bool {
+func (t *transfer) checkIDChange(g GuestFile, newID string) bool {
 	before := len(*t.ps)
 	t.checkStorageAnswers(g)
 	t.checkCanRestart(g)
@@ -25,7 +25,7 @@ func (t *transfer) checkIDChange(g guestFile, newID string) bool {
 
 	renamed := maps.Clone(t.own)
 	maps.Copy(renamed, t.updatedClones(g, newID))
-	renamed[g.path] = guestid.InConfig(t.own[g.path], g.number, newID)
+	renamed[g.Path] = guestid.InConfig(t.own[g.Path], g.Number, newID)
 	for _, volume := range t.ownVolumes(g) {
 		if t.checkRenamable(g, volume, newID) {
 			t.checkNoOtherUse(g, volume, renamed)
@@ -34,15 +34,15 @@ func (t *transfer) checkIDChange(g guestFile, newID string) bool {
 	return len(*t.ps) == before
 }
 
-func (t *transfer) refuseChange(g guestFile, remedy howto.Remedy, format string, args ...any) {
-	t.ps.Add(problem.CodeGuestID, t.machine.Node, remedy, "cannot change the ID of %s: %s", g.id, fmt.Sprintf(format, args...))
+func (t *transfer) refuseChange(g GuestFile, remedy howto.Remedy, format string, args ...any) {
+	t.ps.Add(problem.CodeGuestID, t.machine.Node, remedy, "cannot change the ID of %s: %s", g.ID, fmt.Sprintf(format, args...))
 }
 
 // ownVolumes returns the volumes of a guest and its snapshots that are named after it. Others keep their names.
-func (t *transfer) ownVolumes(g guestFile) []string {
+func (t *transfer) ownVolumes(g GuestFile) []string {
 	var names []string
-	for _, v := range t.own.guestConfig(g).Volumes {
-		if v.Storage != "" && guestid.Owner(v.Name) == g.number {
+	for _, v := range configOf(t.own, g).Volumes {
+		if v.Storage != "" && guestid.Owner(v.Name) == g.Number {
 			names = append(names, v.Name)
 		}
 	}
@@ -50,7 +50,7 @@ func (t *transfer) ownVolumes(g guestFile) []string {
 }
 
 // checkStorageAnswers refuses a guest that may have volumes or backups which the plan does not know.
-func (t *transfer) checkStorageAnswers(g guestFile) {
+func (t *transfer) checkStorageAnswers(g GuestFile) {
 	remedy := howto.Step("Repair the storage, or disable it if it is no longer used. To see its state, run", howto.Shell("pvesm status"))
 	if t.ids.unread != nil {
 		t.refuseChange(g, remedy, "cannot list the volumes and backups: %v", t.ids.unread)
@@ -69,31 +69,31 @@ func (t *transfer) checkStorageAnswers(g guestFile) {
 }
 
 // checkCanProtect refuses a guest that has more backups than a storage lets it protect (Storage.pm, update_volume_attribute).
-func (t *transfer) checkCanProtect(g guestFile) {
+func (t *transfer) checkCanProtect(g GuestFile) {
 	otherType := regexp.MustCompile(`/(vzdump-lxc-|ct/)`) // as in begin_id_change in guest_id.sh
-	if g.tool() == "pct" {
+	if g.Tool() == "pct" {
 		otherType = regexp.MustCompile(`/(vzdump-qemu-|vm/)`)
 	}
-	for _, storage := range t.own.entries(storageFile) {
-		backups := lists.Filter(t.data.volumesOf(g.number, true), func(volume string) bool {
-			return strings.HasPrefix(volume, storage.id+":") && !otherType.MatchString(volume)
+	for _, storage := range t.own.Entries(StorageFile) {
+		backups := lists.Filter(t.data.volumesOf(g.Number, true), func(volume string) bool {
+			return strings.HasPrefix(volume, storage.ID+":") && !otherType.MatchString(volume)
 		})
-		if limit, err := strconv.Atoi(storage.text("max-protected-backups")); err == nil && limit >= 0 && len(backups) > limit {
-			raise := fmt.Sprintf("pvesm set %s --max-protected-backups %d", storage.id, len(backups))
+		if limit, err := strconv.Atoi(storage.Text("max-protected-backups")); err == nil && limit >= 0 && len(backups) > limit {
+			raise := fmt.Sprintf("pvesm set %s --max-protected-backups %d", storage.ID, len(backups))
 			t.refuseChange(g, howto.Step("Raise the limit on the node", howto.Shell(raise)),
-				"its %s on storage %s must be protected, but the limit is %d", problem.CountOf(len(backups), "backup"), storage.id, limit)
+				"its %s on storage %s must be protected, but the limit is %d", problem.CountOf(len(backups), "backup"), storage.ID, limit)
 		}
 	}
 }
 
-func (t *transfer) checkCanRestart(g guestFile) {
-	if t.own.guestConfig(g).Lock == "suspended" {
-		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm start "+g.number)), "the guest is hibernated")
+func (t *transfer) checkCanRestart(g GuestFile) {
+	if configOf(t.own, g).Lock == "suspended" {
+		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm start "+g.Number)), "the guest is hibernated")
 	}
-	if slices.Contains(t.data.paused, g.id) {
-		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm resume "+g.number)), "the guest is paused")
+	if slices.Contains(t.data.paused, g.ID) {
+		t.refuseChange(g, howto.Step("Resume the guest on the node", howto.Shell("qm resume "+g.Number)), "the guest is paused")
 	}
-	if missing := t.data.missing[g.id]; len(missing) > 0 {
+	if missing := t.data.missing[g.ID]; len(missing) > 0 {
 		t.refuseChange(g, howto.Step("Restore what is missing, or remove it from the guest's configuration"),
 			"the guest would not start again without %s", problem.AndList(missing))
 	}
@@ -103,43 +103,43 @@ func (t *transfer) checkCanRestart(g guestFile) {
 var pendingSection = regexp.MustCompile(`(?im)^\[(pending|pve:pending|special:cloudinit)\]\n\w`)
 
 // checkSettingsSurvive refuses a guest that would come back with other settings than it has now.
-func (t *transfer) checkSettingsSurvive(g guestFile) {
-	config := t.own.guestConfig(g)
-	if t.isRunning(g) && pendingSection.MatchString(t.own[g.path]) {
-		t.refuseChange(g, howto.Step("Revert the changes, or apply them on the node", howto.Shell(g.tool()+" reboot "+g.number)),
+func (t *transfer) checkSettingsSurvive(g GuestFile) {
+	config := configOf(t.own, g)
+	if t.isRunning(g) && pendingSection.MatchString(t.own[g.Path]) {
+		t.refuseChange(g, howto.Step("Revert the changes, or apply them on the node", howto.Shell(g.Tool()+" reboot "+g.Number)),
 			"the restart would apply the guest's pending changes")
 	}
 
-	hasCloudInit := slices.ContainsFunc(config.Volumes, func(v Volume) bool { return cloudInitDrive.MatchString(v.Name) })
+	hasCloudInit := slices.ContainsFunc(config.Volumes, func(v Volume) bool { return CloudInitDrive.MatchString(v.Name) })
 	if hasCloudInit && config.Name == "" {
-		name := fmt.Sprintf("qm set %s --name VM%[1]s && qm cloudinit update %[1]s", g.number)
+		name := fmt.Sprintf("qm set %s --name VM%[1]s && qm cloudinit update %[1]s", g.Number)
 		t.refuseChange(g, howto.Step("Give the guest its present host name on the node", howto.Shell(name)),
 			"the guest has no name, so cloud-init would change its host name and SSH host keys")
 	}
 }
 
 // checkRenamable refuses a volume of any kind on which a rename was not tested, and reports whether it passes.
-func (t *transfer) checkRenamable(g guestFile, volume, newID string) bool {
+func (t *transfer) checkRenamable(g GuestFile, volume, newID string) bool {
 	id, name, _ := strings.Cut(volume, ":")
-	storage, exists := t.own.findEntry(storageFile, id)
+	storage, exists := t.own.FindEntry(StorageFile, id)
 	remedy := howto.Step("Move the volume to local storage of type dir, lvmthin or zfspool, or remove it from the guest")
 
 	var reason string
 	switch {
-	case !exists || isTrue(storage.text("disable")) || !storage.isForNode(t.home):
+	case !exists || IsTrue(storage.Text("disable")) || !storage.IsForNode(t.home):
 		reason = "is on storage that the node cannot use"
-	case !slices.Contains([]string{"dir", "lvmthin", "zfspool"}, storage.kind):
-		reason = "is on storage of type " + storage.kind
-	case storage.isShared():
+	case !slices.Contains([]string{"dir", "lvmthin", "zfspool"}, storage.Kind):
+		reason = "is on storage of type " + storage.Kind
+	case storage.IsShared():
 		reason = "is on shared storage"
-	case storageOptions(storage)["snapshot-as-volume-chain"] == "1":
+	case StorageOptions(storage)["snapshot-as-volume-chain"] == "1":
 		reason = "is on storage that keeps snapshots as volume chains"
-	case storage.kind == "dir" && strings.HasPrefix(path.Base(name), "base-"):
+	case storage.Kind == "dir" && strings.HasPrefix(path.Base(name), "base-"):
 		reason = "is a template's base image in a directory"
 		remedy = howto.Step("Make a full clone with a free ID, convert the clone to a template, and remove the original")
 	case strings.Contains(path.Base(name), "-"+newID+"-"): // a rollback could not tell its old name
 		reason = "already has " + newID + " in its name"
-	case t.data.lacksDisk(volume) && !cloudInitDrive.MatchString(volume): // that one is created at the start
+	case t.data.lacksDisk(volume) && !CloudInitDrive.MatchString(volume): // that one is created at the start
 		reason = "is not listed by its storage"
 		remedy = howto.Step("Enable disk images on the storage. If the volume no longer exists, remove it from the guest")
 	default:
@@ -150,24 +150,24 @@ func (t *transfer) checkRenamable(g guestFile, volume, newID string) bool {
 }
 
 // checkNoOtherUse refuses a volume that a guest or a storage still names after the change, for example by its path.
-func (t *transfer) checkNoOtherUse(g guestFile, volume string, renamed Database) {
+func (t *transfer) checkNoOtherUse(g GuestFile, volume string, renamed Database) {
 	_, name, _ := strings.Cut(volume, ":")
 	name = path.Base(name)
-	if !strings.Contains(name, "-"+g.number+"-") { // only its directory changes
-		name = g.number + "/" + name
+	if !strings.Contains(name, "-"+g.Number+"-") { // only its directory changes
+		name = g.Number + "/" + name
 	}
 
 	mention := regexp.MustCompile(`(?m)^[^#\n].*[:/]` + regexp.QuoteMeta(name) + `\b`)
-	for _, storage := range t.own.entries(storageFile) {
-		if mention.MatchString(strings.Join(storage.lines, "")) {
+	for _, storage := range t.own.Entries(StorageFile) {
+		if mention.MatchString(strings.Join(storage.Lines, "")) {
 			t.refuseChange(g, howto.Step("Move that storage's data out of the volume, or remove the storage"),
-				"storage %s is inside volume %s, whose path would change", storage.id, volume)
+				"storage %s is inside volume %s, whose path would change", storage.ID, volume)
 		}
 	}
 	for _, user := range t.guests {
-		if mention.MatchString(renamed[user.path]) {
+		if mention.MatchString(renamed[user.Path]) {
 			t.refuseChange(g, howto.Step("Remove that reference"),
-				"%s refers to volume %s in a way that cannot be updated", t.asNow(user).id, volume)
+				"%s refers to volume %s in a way that cannot be updated", t.asNow(user).ID, volume)
 		}
 	}
 }

@@ -44,9 +44,9 @@ type Host struct {
 
 	ha          haAnswer
 	replication replicationState
-	ssh         sshState
+	ssh         SSHState
 
-	vzdump   vzdumpDefaults
+	vzdump   VzdumpDefaults
 	cronJobs string // vzdump.cron
 	access   string // user.cfg, with only the names of the users
 }
@@ -112,37 +112,37 @@ func readInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 	return remote.Collect(names, func(name string) (*Host, error) {
 		var targets []string
 		if triesLogins {
-			targets = loginTargets(v, name)
+			targets = LoginTargets(v, name)
 		}
 		args := append([]string{"look_at_guests"}, targets...)
 		sec, err := remote.Read(ctx, nodes[name], ssh.Command{Script: code, Args: args, Timeout: inventoryLimit})
 		var host *Host
 		if err == nil {
-			host, err = parseHost(sec, name, homesOf(v.Node(name).Facts.PVE))
+			host, err = parseHost(sec, name, HomesOf(v.Node(name).Facts.PVE))
 		}
 		if err != nil {
 			return nil, node.WrapError(name, fmt.Errorf("failed to list guests: %w", err))
 		}
-		host.ssh = parseSSHState(sec, targets)
+		host.ssh = ParseSSHState(sec, targets)
 		return host, nil
 	})
 }
 
 // GuestsAtHome returns the guests whose files belong to these nodes, running or not. The cluster must have guests.
 func GuestsAtHome(v *view.View, nodes []string) []string {
-	homes := homesOf(haContact(v).Facts.PVE)
+	homes := HomesOf(HAContact(v).Facts.PVE)
 	maps.DeleteFunc(homes, func(_, home string) bool {
 		return !slices.ContainsFunc(nodes, func(name string) bool { return name == home || node.IsHostname(v.Node(name).Facts.Hostname, home) })
 	})
 	return slices.Sorted(maps.Keys(homes))
 }
 
-// homesOf returns for each guest the node that has its file.
-func homesOf(p *node.PVE) map[string]string {
+// HomesOf returns for each guest the node that has its file.
+func HomesOf(p *node.PVE) map[string]string {
 	homes := map[string]string{}
 	for name, files := range p.Homes {
 		for _, file := range files {
-			if id := guestIDOf(file); id != "" {
+			if id := GuestIDOf(file); id != "" {
 				homes[id] = name
 			}
 		}
@@ -205,7 +205,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		TotalMemory: memoryOf(text("memory"), "MemTotal:"), FreeMemory: memoryOf(text("memory"), "MemAvailable:"),
 		QEMU: parseQEMUVersion(qemu), cpu: parseProcessor(text("cpu")), Interfaces: strings.Fields(text("interfaces")),
 	}
-	h.cpu.threads, h.cpu.lacksKVM = parseCount(r.Optional("threads", "count CPUs")), r.Has("no-kvm")
+	h.cpu.threads, h.cpu.lacksKVM = ParseCount(r.Optional("threads", "count CPUs")), r.Has("no-kvm")
 	h.readEquipment(sec, name)
 	mapped, _ := decodeByGuest[mappedDevices](sec["mapped"].Unchecked()) // without an answer, no device can migrate
 	used := parseContainerMemory(sec["container-memory"].Unchecked())    // without an answer, a container needs its limit
@@ -213,17 +213,17 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		h.Tasks = append(h.Tasks, Task{Kind: f[0], Number: strings.TrimPrefix(f[1], "-"), Target: strings.TrimPrefix(f[2], "-")})
 	}
 	h.ha, h.replication = parseHAAnswer(sec), parseReplicationState(sec)
-	h.cronJobs, h.access = r.Optional("cron-jobs", "read "+cronFile), r.Optional("access", "read "+usersFile)
-	vzdump, vzdumpErr := parseVzdumpDefaults(sec)
+	h.cronJobs, h.access = r.Optional("cron-jobs", "read "+CronFile), r.Optional("access", "read "+UsersFile)
+	vzdump, vzdumpErr := ParseVzdumpDefaults(sec)
 	h.vzdump = vzdump
 	processes, processesErr := decodeByGuest[vmProcess](text("processes"))
 	states, statesErr := decodeByGuest[vmState](text("vm-states"))
-	configs := parseGuestConfigs(files)
+	configs := ParseGuestConfigs(files)
 	for id := range strings.FieldsSeq(text("guests")) {
 		g := RunningGuest{GuestConfig: GuestConfig{ID: id}, IsPaused: states[id].isPaused()}
 		if c := configs[id]; c != nil {
 			g.GuestConfig, g.IsKnown, g.Needs = *c, true, c.Memory
-		} else if !guestID.MatchString(id) || cmp.Or(homes[id], name) != name {
+		} else if !GuestID.MatchString(id) || cmp.Or(homes[id], name) != name {
 			continue
 		}
 		g.node, g.Needs = name, cmp.Or(used[id], g.Needs)
@@ -235,13 +235,13 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		}
 		h.Guests = append(h.Guests, g)
 	}
-	slices.SortFunc(h.Guests, func(a, b RunningGuest) int { return compareGuestIDs(a.ID, b.ID) })
+	slices.SortFunc(h.Guests, func(a, b RunningGuest) int { return CompareGuestIDs(a.ID, b.ID) })
 	h.Stopped = stoppedAmong(configs, h.Guests)
 	return h, cmp.Or(r.Err(), vzdumpErr, processesErr, statesErr)
 }
 
-// compareGuestIDs orders guests by their numbers, as Proxmox VE lists them.
-func compareGuestIDs(a, b string) int {
+// CompareGuestIDs orders guests by their numbers, as Proxmox VE lists them.
+func CompareGuestIDs(a, b string) int {
 	_, a, _ = strings.Cut(a, ":")
 	_, b, _ = strings.Cut(b, ":")
 	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))

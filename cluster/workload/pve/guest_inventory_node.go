@@ -20,7 +20,7 @@ func (h *Host) readEquipment(sec map[string]node.Section, name string) {
 	h.mtus = map[string]int{}
 	for line := range strings.Lines(sec["mtus"].Unchecked()) { // grep fails if a guest's NIC has just gone
 		file, mtu, _ := strings.Cut(line, ":")
-		h.mtus[path.Base(path.Dir(file))] = parseCount(mtu)
+		h.mtus[path.Base(path.Dir(file))] = ParseCount(mtu)
 	}
 }
 

@@ -19,7 +19,7 @@ type Site struct {
 	v          *view.View
 	storages   map[string]storage
 	rules      haConfig
-	datacenter datacenter
+	datacenter Datacenter
 	offNetwork []string // the nodes without exactly one address in the migration network
 
 	replication replication
@@ -46,16 +46,16 @@ func (inventory Inventory) isSharedKind(kind string) bool {
 // NewSite reads the settings from a node with quorum, if there is one.
 func NewSite(v *view.View, inventory Inventory) *Site {
 	s := &Site{Inventory: inventory, HA: ReadHA(v), v: v, storages: map[string]storage{}}
-	on := haContact(v)
+	on := HAContact(v)
 	if on == nil {
 		return s
 	}
 	p := on.Facts.PVE
 	s.storages["local"] = storage{kind: "dir"} // it exists even without an entry
-	for _, e := range parseEntries(p.Files["storage.cfg"]) {
-		s.storages[e.id] = storage{
-			kind: e.kind, isShared: isTrue(e.text("shared")) || inventory.isSharedKind(e.kind),
-			isDisabled: isTrue(e.text("disable")), nodes: splitNodeList(e.text("nodes")), content: splitNodeList(e.text("content")),
+	for _, e := range ParseEntries(p.Files["storage.cfg"]) {
+		s.storages[e.ID] = storage{
+			kind: e.Kind, isShared: IsTrue(e.Text("shared")) || inventory.isSharedKind(e.Kind),
+			isDisabled: IsTrue(e.Text("disable")), nodes: SplitNodeList(e.Text("nodes")), content: SplitNodeList(e.Text("content")),
 		}
 	}
 	s.rules, s.replication, s.datacenter = s.readHAConfig(p), parseReplication(p), ParseDatacenter(p.Datacenter)
@@ -92,7 +92,7 @@ func (s *Site) whatTies(g RunningGuest, isHA bool) string {
 		}
 	}
 	for _, d := range g.Devices {
-		if !d.isLive && (!isHA || !d.isLeftBehindByHA() && !d.isContainerDevice()) {
+		if !d.isLive && (!isHA || !d.IsLeftBehindByHA() && !d.isContainerDevice()) {
 			return "the guest uses local device " + d.Key
 		}
 	}
@@ -102,7 +102,8 @@ func (s *Site) whatTies(g RunningGuest, isHA bool) string {
 	return ""
 }
 
-func (d Device) isLeftBehindByHA() bool {
+// IsLeftBehindByHA reports whether the device is an unmapped USB, serial or parallel device, despite which HA moves a guest.
+func (d Device) IsLeftBehindByHA() bool {
 	kind := strings.TrimRight(d.Key, "0123456789")
 	return d.Mapping == "" && (kind == "usb" || kind == "serial" || kind == "parallel")
 }
@@ -129,7 +130,7 @@ func (s *Site) whatTiesVolume(g RunningGuest, v Volume) string {
 		return "the guest uses local path " + v.Name
 	case v.IsCD:
 		return "the guest uses local ISO image " + v.Name
-	case v.InSnapshot && !keepsSnapshots && !cloudInitDrive.MatchString(v.Name):
+	case v.InSnapshot && !keepsSnapshots && !CloudInitDrive.MatchString(v.Name):
 		return "local disk " + v.Name + " has a snapshot"
 	case linkedClone.MatchString(v.Name) && !g.IsTemplate:
 		return "local disk " + v.Name + " is a linked clone"

@@ -54,8 +54,8 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 		}
 	}
 	for _, name := range stop.Nodes {
-		for _, g := range s.Inventory[name].runningConfigs() {
-			if s.HA.findGuest(g.ID) >= 0 && slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
+		for _, g := range s.Inventory[name].RunningConfigs() {
+			if s.HA.FindGuest(g.ID) >= 0 && slices.ContainsFunc(stop.Shutdown, g.isNamedBy) {
 				refusals.Add(problem.CodeHAGuest, name,
 					howto.Step("On the node, stop the guest through HA first", howto.Shell("ha-manager set "+g.ID+" --state stopped")),
 					"--shutdown matches %s, but the guest is managed by HA and would be migrated instead", g.ID)
@@ -75,15 +75,15 @@ func (s *Site) checkTargetsOfHA(ps *problem.Problems, g risk.Guest, choices, to 
 
 func (s *Site) hasGuestNamed(word string) bool {
 	for _, h := range s.Inventory {
-		if slices.ContainsFunc(append(h.runningConfigs(), h.Stopped...), func(c GuestConfig) bool { return c.isNamedBy(word) }) {
+		if slices.ContainsFunc(append(h.RunningConfigs(), h.Stopped...), func(c GuestConfig) bool { return c.isNamedBy(word) }) {
 			return true
 		}
 	}
 	return false
 }
 
-// runningConfigs returns the files of the running guests. h may be nil.
-func (h *Host) runningConfigs() []GuestConfig {
+// RunningConfigs returns the files of the running guests. h may be nil.
+func (h *Host) RunningConfigs() []GuestConfig {
 	if h == nil {
 		return nil
 	}

@@ -122,8 +122,8 @@ type virtualCPU struct {
 func (c *virtualCPU) set(key, value string) {
 	switch key {
 	case "cpu":
-		c.kind, c.added, c.removed = mainOption(value, "cputype"), nil, nil
-		for flag := range strings.SplitSeq(option(value, "flags"), ";") {
+		c.kind, c.added, c.removed = MainOption(value, "cputype"), nil, nil
+		for flag := range strings.SplitSeq(Option(value, "flags"), ";") {
 			if name, isAdded := strings.CutPrefix(flag, "+"); isAdded {
 				c.added = append(c.added, kernelSpelling.Replace(name))
 			} else if flag != "" {
@@ -131,25 +131,25 @@ func (c *virtualCPU) set(key, value string) {
 			}
 		}
 	case "cores":
-		c.cores = parseCount(value)
+		c.cores = ParseCount(value)
 	case "sockets":
-		c.sockets = parseCount(value)
+		c.sockets = ParseCount(value)
 	case "smp":
-		c.smp = parseCount(value)
+		c.smp = ParseCount(value)
 	case "kvm":
-		c.isEmulated = !isTrue(value)
+		c.isEmulated = !IsTrue(value)
 	case "affinity":
 		var starts []int
 		for span := range strings.SplitSeq(value, ",") {
 			first, _, _ := strings.Cut(span, "-")
-			starts = append(starts, parseCount(first))
+			starts = append(starts, ParseCount(first))
 		}
 		c.firstPinned = slices.Min(starts)
 	}
 }
 
-// parseCount returns 0 for what is not a number.
-func parseCount(text string) int {
+// ParseCount returns 0 for what is not a number.
+func ParseCount(text string) int {
 	count, _ := strconv.ParseUint(strings.TrimSpace(text), 10, 20)
 	return int(count)
 }
@@ -208,7 +208,7 @@ func (c virtualCPU) mayNotStart(from, to processor) bool {
 // WhyNotBack returns why a VM that runs on a node could crash if it returns to another, or "". That node may have got
 // new microcode or another processor since the VM has left. Proxmox VE checks none of this.
 func (i Inventory) WhyNotBack(id, from, to string) string {
-	for _, g := range i[from].runningConfigs() {
+	for _, g := range i[from].RunningConfigs() {
 		if g.ID == id && i[to] != nil {
 			return g.cpu.whatPreventsMigration(to, i[from].cpu, i[to].cpu)
 		}

@@ -16,8 +16,8 @@ import (
 
 // The files below /etc/pve that say where HA may run its guests.
 const (
-	haRulesFile  = "ha/rules.cfg"  // since Proxmox VE 9
-	haGroupsFile = "ha/groups.cfg" // of earlier releases
+	HARulesFile  = "ha/rules.cfg"  // since Proxmox VE 9
+	HAGroupsFile = "ha/groups.cfg" // of earlier releases
 )
 
 // haRules say where HA may run its guests. All maps but conflicts are by guest.
@@ -96,7 +96,7 @@ func decodeHARules(text string) (*haRules, error) {
 			case isNegative:
 				return nil, fmt.Errorf("pve-ha-manager did not report which nodes are allowed by rule %s", name)
 			default:
-				rules.affinity[id] = nodeAffinity{rule.Nodes.priorities(), isTrue(fmt.Sprint(rule.Strict))}
+				rules.affinity[id] = nodeAffinity{rule.Nodes.priorities(), IsTrue(fmt.Sprint(rule.Strict))}
 			}
 		}
 	}
@@ -113,31 +113,31 @@ func addPartners(partners map[string][]string, id string, guests []string) {
 type haConfig struct {
 	haRules
 	err             error              // why the rules in force are not known
-	resources       map[string]entry   // by guest
-	written         map[string][]entry // by guest, its group and the enabled rules that name it; "": rules that name none
+	resources       map[string]Entry   // by guest
+	written         map[string][]Entry // by guest, its group and the enabled rules that name it; "": rules that name none
 	countsAllGuests bool
 }
 
 // readHAConfig takes the rules in force from HA's own code. Groups need none of it: they never conflict or combine.
 func (s *Site) readHAConfig(p *node.PVE) haConfig {
 	answer := s.chooseHAAnswer()
-	c := haConfig{resources: map[string]entry{}, written: map[string][]entry{}, countsAllGuests: answer.countsAllGuests}
+	c := haConfig{resources: map[string]Entry{}, written: map[string][]Entry{}, countsAllGuests: answer.countsAllGuests}
 	c.affinity = map[string]nodeAffinity{}
-	groups := map[string]entry{}
-	for _, e := range sectionsOf(p.Files[haGroupsFile]) {
-		groups[e.id] = e
+	groups := map[string]Entry{}
+	for _, e := range SectionsOf(p.Files[HAGroupsFile]) {
+		groups[e.ID] = e
 	}
-	for _, e := range sectionsOf(p.Files[haResourcesFile]) {
-		id := e.kind + ":" + e.id
+	for _, e := range SectionsOf(p.Files[HAResourcesFile]) {
+		id := e.Kind + ":" + e.ID
 		c.resources[id] = e
-		if group, exists := groups[e.text("group")]; exists {
-			c.written[id] = []entry{group}
-			c.affinity[id] = nodeAffinity{parsePriorities(group.text("nodes")), isTrue(group.text("restricted"))}
+		if group, exists := groups[e.Text("group")]; exists {
+			c.written[id] = []Entry{group}
+			c.affinity[id] = nodeAffinity{parsePriorities(group.Text("nodes")), IsTrue(group.Text("restricted"))}
 		}
 	}
-	enabled := slices.DeleteFunc(sectionsOf(p.Files[haRulesFile]), func(e entry) bool { return isTrue(e.text("disable")) })
+	enabled := slices.DeleteFunc(SectionsOf(p.Files[HARulesFile]), func(e Entry) bool { return IsTrue(e.Text("disable")) })
 	for _, e := range enabled {
-		guests := splitNodeList(e.text("resources"))
+		guests := SplitNodeList(e.Text("resources"))
 		if len(guests) == 0 {
 			guests = []string{""}
 		}
@@ -171,15 +171,15 @@ func (s *Site) chooseHAAnswer() (answer haAnswer) {
 	return answer
 }
 
-// sectionsOf is parseEntries without the lines between the entries.
-func sectionsOf(text string) []entry {
-	return slices.DeleteFunc(parseEntries(text), func(e entry) bool { return e.kind == "" })
+// SectionsOf is ParseEntries without the lines between the entries.
+func SectionsOf(text string) []Entry {
+	return slices.DeleteFunc(ParseEntries(text), func(e Entry) bool { return e.Kind == "" })
 }
 
 // parsePriorities reads a list such as "n1:2,n2".
 func parsePriorities(list string) map[string]int {
 	priorities := map[string]int{}
-	for _, item := range splitNodeList(list) {
+	for _, item := range SplitNodeList(list) {
 		name, priority, _ := strings.Cut(item, ":")
 		priorities[name], _ = strconv.Atoi(priority)
 	}
@@ -187,7 +187,7 @@ func parsePriorities(list string) map[string]int {
 }
 
 // rulesFor returns the groups and rules that bind a guest, also through the guests with which it has to stay.
-func (c haConfig) rulesFor(id string) (rules []entry) {
+func (c haConfig) rulesFor(id string) (rules []Entry) {
 	isListed := map[string]bool{}
 	for _, guest := range append([]string{id}, c.together[id]...) {
 		for _, e := range c.written[guest] {
@@ -200,18 +200,18 @@ func (c haConfig) rulesFor(id string) (rules []entry) {
 }
 
 // ruleName returns the name under which Proxmox VE 9 has a rule or a group.
-func ruleName(e entry) string {
-	if e.kind == "group" {
-		return "ha-group-" + e.id
+func ruleName(e Entry) string {
+	if e.Kind == "group" {
+		return "ha-group-" + e.ID
 	}
-	return e.id
+	return e.ID
 }
 
-func describeRule(e entry) string {
-	if e.kind == "group" {
-		return "HA group " + e.id
+func describeRule(e Entry) string {
+	if e.Kind == "group" {
+		return "HA group " + e.ID
 	}
-	return "HA rule " + e.id
+	return "HA rule " + e.ID
 }
 
 // describeRules names the rules for a guest, as a noun in the singular.
@@ -224,7 +224,7 @@ func (c haConfig) describeRules(id string) string {
 	default:
 		var names []string
 		for _, e := range rules {
-			names = append(names, e.id)
+			names = append(names, e.ID)
 		}
 		return "the combination of HA rules " + problem.AndList(names)
 	}

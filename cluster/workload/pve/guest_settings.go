@@ -176,14 +176,9 @@ func (s schema) knowsValue(name, value string) bool {
 	return s.values[name] == nil || s.values[name].MatchString(value)
 }
 
-// findUnread returns the unread settings of datacenter.cfg.
-func (d datacenter) findUnread() (names []string) {
-	values := map[string]string{}
-	for _, line := range d {
-		if m := setting.FindStringSubmatch(line); m != nil {
-			values[m[2]] = m[3]
-		}
-	}
+// findUnreadOf returns the unread settings of datacenter.cfg.
+func findUnreadOf(d Datacenter) (names []string) {
+	values := d.Values()
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		names = append(names, datacenterSchema.findUnread(key, values[key])...)
 	}

@@ -13,7 +13,7 @@ import (
 // stoppedAmong returns the guests that do not run, by ID.
 func stoppedAmong(configs map[string]*GuestConfig, running []RunningGuest) []GuestConfig {
 	var stopped []GuestConfig
-	for _, id := range slices.SortedFunc(maps.Keys(configs), compareGuestIDs) {
+	for _, id := range slices.SortedFunc(maps.Keys(configs), CompareGuestIDs) {
 		if !slices.ContainsFunc(running, func(g RunningGuest) bool { return g.ID == id }) {
 			stopped = append(stopped, *configs[id])
 		}
@@ -50,7 +50,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 
 func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []string) (target, reason string) {
 	switch {
-	case p.HA.findGuest(g.ID) >= 0:
+	case p.HA.FindGuest(g.ID) >= 0:
 		return "", "the guest is managed by HA and can only be moved with ha-manager migrate"
 	case slices.ContainsFunc(p.stop.Shutdown, g.isNamedBy):
 		return "", "the guest matches --shutdown"
@@ -89,7 +89,7 @@ func asOffline(c GuestConfig, home string) RunningGuest {
 
 func (s *Site) hasLinkedClones(template GuestConfig, h *Host) bool {
 	for _, base := range s.LocalVolumes(template) {
-		for _, c := range append(h.runningConfigs(), h.Stopped...) {
+		for _, c := range append(h.RunningConfigs(), h.Stopped...) {
 			if slices.ContainsFunc(c.Volumes, func(v Volume) bool { return strings.HasPrefix(v.Name, base.Name+"/") }) {
 				return true
 			}

@@ -91,7 +91,7 @@ type guestUnknowns struct {
 // findUnknowns checks what matters for both a live migration and a start.
 func (s *Site) findUnknowns(g RunningGuest, targets []string) *guestUnknowns {
 	d := &guestUnknowns{site: s, guest: g, from: cmp.Or(s.Inventory[g.node], &Host{}), targets: targets}
-	d.risks = unreadSettings.Unread("datacenter.cfg", s.datacenter.findUnread()...)
+	d.risks = unreadSettings.Unread("datacenter.cfg", findUnreadOf(s.datacenter)...)
 	if !g.IsKnown {
 		d.add(howto.Step("Check that /etc/pve is accessible on "+g.node), "cannot read the configuration of %s", g.ID)
 	}
@@ -141,9 +141,9 @@ func (d *guestUnknowns) checkStorage(v Volume) {
 		return
 	}
 	d.risks = appendNewRisks(d.risks, storageKinds.Unread(v.Storage, st.kind))
-	if len(st.content) > 0 && !slices.Contains(st.content, v.content) {
+	if len(st.content) > 0 && !slices.Contains(st.content, v.Content) {
 		d.add(howto.Step("Enable the content type under Datacenter > Storage"),
-			"%s requires content type %s, which is not enabled on storage %s", id, v.content, v.Storage)
+			"%s requires content type %s, which is not enabled on storage %s", id, v.Content, v.Storage)
 	}
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.isInactive(v.Storage) }); len(names) > 0 {
 		d.add(howto.Step("On each affected node, check the storage status", howto.OnEach(names, "pvesm status")...),
@@ -177,7 +177,7 @@ func (d *guestUnknowns) checkInheritedMTUs() {
 // checkColdStart checks what a live migration leaves out: a start writes cloud-init's drive, and applies pending changes.
 func (d *guestUnknowns) checkColdStart() {
 	g := d.guest
-	for _, v := range g.snippets {
+	for _, v := range g.Snippets {
 		d.checkStorage(v)
 		if !d.site.storages[v.Storage].isShared {
 			d.checkSettings(GuestConfig{ID: g.ID, unread: []string{"cicustom"}})

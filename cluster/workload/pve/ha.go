@@ -75,17 +75,17 @@ func nodesWithHA(j *view.Joining) []string {
 	var names []string
 	for _, f := range j.Facts {
 		p := f.PVE
-		wouldTakeOver := j.Detaches(f) && len(sectionsOf(p.Files[haResourcesFile])) > 0 // on its own, pmxcfs has quorum
-		if wouldTakeOver || p != nil && p.Writable && (p.Watchdog || len(requestedOn(p, f.Node)) > 0) {
+		wouldTakeOver := j.Detaches(f) && len(SectionsOf(p.Files[HAResourcesFile])) > 0 // on its own, pmxcfs has quorum
+		if wouldTakeOver || p != nil && p.Writable && (p.Watchdog || len(RequestedOn(p, f.Node)) > 0) {
 			names = append(names, f.Node)
 		}
 	}
 	return names
 }
 
-// nodesToStopHAOn returns the new nodes on which HA has to stop. If it is in use on one, that is all of them:
+// NodesToStopHAOn returns the new nodes on which HA has to stop. If it is in use on one, that is all of them:
 // an idle pve-ha-crm may become master as soon as its node has joined, and take the watchdog.
-func nodesToStopHAOn(j *view.Joining) []string {
+func NodesToStopHAOn(j *view.Joining) []string {
 	if len(nodesWithHA(j)) == 0 {
 		return nil
 	}
@@ -98,16 +98,16 @@ func nodesToStopHAOn(j *view.Joining) []string {
 
 // StopHABeforeJoin stops HA on the new nodes, if it is in use on one of them. DissolveSteps may have done that.
 func StopHABeforeJoin(j *view.Joining) []node.Step {
-	if len(machinesToDissolve(j)) > 0 {
+	if len(MachinesToDissolve(j)) > 0 {
 		return nil
 	}
-	return StopHA(j.All, nodesToStopHAOn(j), nil)
+	return StopHA(j.All, NodesToStopHAOn(j), nil)
 }
 
 // StartHAAfterJoin starts HA on the new nodes, as it runs on the members. A rollback stops it only where there is no
 // guest: once HA is stopped, a guest cannot move away.
 func StartHAAfterJoin(j *view.Joining) []node.Step {
-	nodes := nodesRunning(j.All, nodesToStopHAOn(j), LrmUnit, CrmUnit)
+	nodes := nodesRunning(j.All, NodesToStopHAOn(j), LrmUnit, CrmUnit)
 	return append(RestartHA(j.All, nodes, stillVacantOps(j, nodes)...), enableHALikeMembers(j)...)
 }
 
@@ -143,14 +143,14 @@ func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
 	if j.Members == nil || !j.Members.IsPVE() {
 		return nil
 	}
-	own := GuestIDs(guestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
+	own := GuestIDs(GuestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
 	return []node.Op{op.CheckNoHAGuests(own)}
 }
 
-// stopHAInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopHABeforeJoin.
-func stopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
+// StopHAInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopHABeforeJoin.
+func StopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
 	var ops []node.Op
-	for _, name := range nodesToStopHAOn(j) {
+	for _, name := range NodesToStopHAOn(j) {
 		for _, o := range stopHAOps() {
 			if slices.Contains(nodes, name) {
 				ops = append(ops, o.On(name))
@@ -214,8 +214,8 @@ func nodesRunning(v *view.View, nodes []string, units ...string) []string {
 
 // mustKeepLRM reports whether pve-ha-lrm of a node would never exit, because HA ignores its guests.
 func mustKeepLRM(p *node.PVE, name string) bool {
-	ha := haOf(p)
-	return ha.ignoresGuestsOf(name) && !ha.IsChanging
+	ha := HAOf(p)
+	return ha.IgnoresGuestsOf(name) && !ha.IsChanging
 }
 
 // StopHA stops HA on nodes, which releases their watchdogs. It first waits for guests that move from or to the nodes.
@@ -234,7 +234,7 @@ func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
 	phase := fmt.Sprintf("stop HA on %s (guests keep running, and no node is fenced)",
 		problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)))
 	if len(lrms) > 0 {
-		if what := describeHAWait(haOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
+		if what := describeHAWait(HAOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
 			steps = append(steps, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
 		}
 		steps = append(steps, node.Step{
@@ -273,7 +273,7 @@ func describeHAWait(ha HAState, nodes []string) string {
 	var moves []string
 	for _, g := range ha.Guests {
 		switch {
-		case g.Target != "" && slices.ContainsFunc(nodes, g.involves):
+		case g.Target != "" && slices.ContainsFunc(nodes, g.Involves):
 			moves = append(moves, g.ID+" from "+g.Node+" to "+g.Target)
 		case slices.Contains(nodes, g.Node) && ha.isLeaving(g):
 			moves = append(moves, g.ID+" away from "+g.Node)
@@ -299,10 +299,10 @@ func VacancyCheckOps(v *view.View, nodes []string) []node.Op {
 		return nil
 	}
 	ha := ReadHA(v)
-	staying := guestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) && !ha.isLeaving(g) })
+	staying := GuestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) && !ha.isLeaving(g) })
 	for _, name := range nodes {
 		if p := v.Node(name).Facts.PVE; p != nil && !p.Writable { // its copy may list guests that have left long ago
-			staying = append(staying, guestsWhere(haOf(p).Guests, func(g Guest) bool { return g.involves(name) })...)
+			staying = append(staying, GuestsWhere(HAOf(p).Guests, func(g Guest) bool { return g.Involves(name) })...)
 		}
 	}
 	return []node.Op{vacantExcept(staying)}

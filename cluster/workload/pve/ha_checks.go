@@ -40,7 +40,7 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 		CheckHAWatchdog(ps, f, n.Name)
 		return
 	}
-	ha := haOf(p)
+	ha := HAOf(p)
 	if !checkLRMCanStop(ps, n, ha) {
 		return
 	}
@@ -85,7 +85,7 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
 	case p.LRM == lrmLost:
 		ps.Add(problem.CodeFence, n.Name, howto.Step("Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status)"),
 			"pve-ha-lrm has lost its lock; the watchdog is about to reset the node")
-	case ha.ignoresGuestsOf(n.Name) && !ha.IsChanging:
+	case ha.IgnoresGuestsOf(n.Name) && !ha.IsChanging:
 	case len(pinned) > 0:
 		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
 			"pve-ha-lrm cannot stop in maintenance mode until all guests have left the node, and HA has found no target node for %s",
@@ -121,7 +121,7 @@ func howToEndMaintenance(on *view.Node, name string) howto.Command {
 func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 	for _, name := range nodesWithHA(j) {
 		n := j.All.Node(name)
-		if checkLRMCanStop(ps, n, haOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
+		if checkLRMCanStop(ps, n, HAOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
 			ps.Add(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", howto.Shell("systemctl start pve-ha-crm")),
 				"pve-ha-lrm cannot release the watchdog unless pve-ha-crm is running to freeze the guests")
 		}
@@ -134,18 +134,20 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 			ps.Warn(problem.CodeHAOff, f.Node,
 				howto.Join(
 					howto.Step("Make sure that /etc/pve/ha/resources.cfg does not list any guests from a previous cluster"),
-					howto.Step("Then enable HA on the node", howto.Shell(enableHA))),
+					howto.Step("Then enable HA on the node", howto.Shell(EnableHA))),
 				"HA is disabled (usually because the node has left a cluster) and will remain disabled")
 		}
 	}
 }
 
+// Parts of remedies.
 const (
-	enableHA    = "systemctl enable --now pve-ha-crm pve-ha-lrm"
-	seeHAStatus = "See ha-manager status for details."
+	EnableHA    = "systemctl enable --now pve-ha-crm pve-ha-lrm"
+	SeeHAStatus = "See ha-manager status for details."
 )
 
-func howToArmFirst() howto.Remedy {
+// HowToArmFirst is the remedy for a change that needs HA to be armed.
+func HowToArmFirst() howto.Remedy {
 	return howto.Step("On any cluster node, arm HA first", howto.OnAny("ha-manager crm-command arm-ha"))
 }
 
@@ -173,7 +175,7 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 			"cannot read /etc/pve to check whether the node has HA guests")
 		return
 	}
-	ha := haOf(p)
+	ha := HAOf(p)
 	for _, g := range ha.Moving(n.Name) {
 		if g.Target == n.Name {
 			ps.Add(problem.CodeFence, n.Name,
@@ -183,13 +185,13 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 				"HA is migrating %s to this node", g.ID)
 		}
 	}
-	for _, id := range requestedOn(p, n.Name) {
+	for _, id := range RequestedOn(p, n.Name) {
 		remedy := howto.Join(
 			howto.Step("On any cluster node, migrate the guest to another node", howto.OnAny("ha-manager migrate "+id+" NODE")),
 			howto.Or("Alternatively, remove the guest from HA", howto.OnAny("ha-manager remove "+id)))
-		switch i := ha.findGuest(id); {
+		switch i := ha.FindGuest(id); {
 		case ha.Disarm != "":
-			remedy = howto.Join(howToArmFirst(), remedy)
+			remedy = howto.Join(HowToArmFirst(), remedy)
 		case i < 0:
 		case ha.Guests[i].IsFrozen():
 			remedy = howto.Join(howto.Step("First start the node, because HA cannot move a frozen guest", howto.Tool("start", n.Name)),
@@ -201,23 +203,23 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 	}
 }
 
-// requestedOn returns the IDs of the guests of a node that resources.cfg asks HA to watch over.
-func requestedOn(p *node.PVE, name string) []string {
+// RequestedOn returns the IDs of the guests of a node that resources.cfg asks HA to watch over.
+func RequestedOn(p *node.PVE, name string) []string {
 	var ids []string
-	for _, e := range parseEntries(p.Files[haResourcesFile]) {
-		id := e.kind + ":" + e.id
-		isHere := slices.ContainsFunc(p.Homes[name], func(file string) bool { return guestIDOf(file) == id })
-		if _, state := e.value("state"); isHere && state != "ignored" && state != "disabled" {
+	for _, e := range ParseEntries(p.Files[HAResourcesFile]) {
+		id := e.Kind + ":" + e.ID
+		isHere := slices.ContainsFunc(p.Homes[name], func(file string) bool { return GuestIDOf(file) == id })
+		if _, state := e.Value("state"); isHere && state != "ignored" && state != "disabled" {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// requestedState returns the state that resources.cfg asks for a guest: started, stopped, disabled or ignored.
-func requestedState(p *node.PVE, id string) string {
-	for _, e := range parseEntries(p.Files[haResourcesFile]) {
-		if _, state := e.value("state"); e.kind+":"+e.id == id && slices.Contains([]string{"stopped", "disabled", "ignored"}, state) {
+// RequestedState returns the state that resources.cfg asks for a guest: started, stopped, disabled or ignored.
+func RequestedState(p *node.PVE, id string) string {
+	for _, e := range ParseEntries(p.Files[HAResourcesFile]) {
+		if _, state := e.Value("state"); e.Kind+":"+e.ID == id && slices.Contains([]string{"stopped", "disabled", "ignored"}, state) {
 			return state
 		}
 	}
@@ -231,15 +233,15 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 		ps.Warn(problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
 			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
 	}
-	on := haContact(v)
+	on := HAContact(v)
 	if on == nil || ReadHA(v).Disarm != "ignore" {
 		return
 	}
 	p := on.Facts.PVE
-	isOff := func(id string) bool { return requestedState(p, id) != "started" }
+	isOff := func(id string) bool { return RequestedState(p, id) != "started" }
 	for _, name := range nodes {
 		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
-		if ids := slices.DeleteFunc(requestedOn(p, name), isOff); len(ids) > 0 {
+		if ids := slices.DeleteFunc(RequestedOn(p, name), isOff); len(ids) > 0 {
 			ps.Warn(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
 				"HA is disarmed and has not frozen %s; if you arm HA while corosync is stopped on this node, "+
 					"HA will start a second copy of each guest on another node",
@@ -256,9 +258,9 @@ func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string)
 	isAlone := ha.Nodes[name].State != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(ha.Nodes)), canTakeOver)
 	switch pinned, active := GuestIDs(ha.Pinned(name)), GuestIDs(ha.activeOn(name)); {
 	case ha.Err != nil:
-		ps.Add(problem.CodeHAGuest, name, howto.Say(seeHAStatus), "cannot determine the HA status: %v", ha.Err)
+		ps.Add(problem.CodeHAGuest, name, howto.Say(SeeHAStatus), "cannot determine the HA status: %v", ha.Err)
 	case ha.Disarm != "" && len(ha.Guests) > 0:
-		ps.Add(problem.CodeHADisarmed, name, howToArmFirst(),
+		ps.Add(problem.CodeHADisarmed, name, HowToArmFirst(),
 			"HA is disarmed and will not migrate any guests")
 	case len(pinned) > 0:
 		ps.Add(problem.CodeHAGuest, name, howto.Step("Shut down the affected guests, or change their HA rules"),
@@ -272,9 +274,9 @@ func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string)
 
 // WarnOfStoppedSince warns of those of the HA guests that an admin has stopped. CheckRunsAsBefore accepts them.
 func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
-	on := haContact(v)
+	on := HAContact(v)
 	for _, id := range guests {
-		if on != nil && slices.Contains([]string{"stopped", "disabled"}, requestedState(on.Facts.PVE, id)) {
+		if on != nil && slices.Contains([]string{"stopped", "disabled"}, RequestedState(on.Facts.PVE, id)) {
 			ps.Warn(problem.CodeHAGuest, "",
 				howto.If("To start it again, run", view.CommandOnNode(on, ssh.Quote("ha-manager", "set", id, "--state", "started"))),
 				"%s was stopped during the operation, and HA will not start it again", id)
@@ -284,13 +286,13 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
 
 // CheckRunsAsBefore finds those of the HA guests that are down although they are to run.
 func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
-	ha, on := ReadHA(v), haContact(v)
+	ha, on := ReadHA(v), HAContact(v)
 	if len(guests) == 0 || on == nil {
 		return
 	}
-	down := guestsWhere(ha.Guests, func(g Guest) bool {
+	down := GuestsWhere(ha.Guests, func(g Guest) bool {
 		isDown := slices.Contains([]string{"stopped", "error", "fence", "recovery"}, g.State)
-		return isDown && slices.Contains(guests, g.ID) && requestedState(on.Facts.PVE, g.ID) == "started"
+		return isDown && slices.Contains(guests, g.ID) && RequestedState(on.Facts.PVE, g.ID) == "started"
 	})
 	switch {
 	case ha.Err != nil:

@@ -34,21 +34,21 @@ func (s *Site) stopoversOfHA(id, from string, leaving []string) (stopovers []str
 func (r haRules) choices(ha HAState, id string, online []string) []string {
 	choices := r.affinity[id].best(online)
 	for _, other := range r.apart[id] {
-		if g := ha.guest(other); g.takesRoom() {
-			choices = slices.DeleteFunc(choices, g.involves)
+		if g := ha.Guest(other); g.TakesRoom() {
+			choices = slices.DeleteFunc(choices, g.Involves)
 		}
 	}
 	partners := map[string]int{} // by node
 	for _, other := range r.together[id] {
-		g := ha.guest(other)
-		if name := cmp.Or(g.Target, g.Node); g.takesRoom() && slices.Contains(choices, name) {
+		g := ha.Guest(other)
+		if name := cmp.Or(g.Target, g.Node); g.TakesRoom() && slices.Contains(choices, name) {
 			partners[name]++
 		}
 	}
 	if len(partners) > 0 {
 		return []string{lowestScore(slices.Collect(maps.Keys(partners)), func(name string) int { return -partners[name] })}
 	}
-	if home := ha.guest(id).MaintenanceNode; slices.Contains(choices, home) {
+	if home := ha.Guest(id).MaintenanceNode; slices.Contains(choices, home) {
 		return []string{home}
 	}
 	return choices
@@ -77,23 +77,23 @@ func lowestScore(nodes []string, score func(name string) int) string {
 	return slices.MinFunc(nodes, func(a, b string) int { return cmp.Or(cmp.Compare(score(a), score(b)), strings.Compare(a, b)) })
 }
 
-// guest returns the zero value for a guest outside HA.
-func (ha HAState) guest(id string) Guest {
-	if i := ha.findGuest(id); i >= 0 {
+// Guest returns the zero value for a guest outside HA.
+func (ha HAState) Guest(id string) Guest {
+	if i := ha.FindGuest(id); i >= 0 {
 		return ha.Guests[i]
 	}
 	return Guest{}
 }
 
-// takesRoom reports whether a guest counts for the load and for the rules of others (Usage.pm, get_used_service_nodes).
-func (g Guest) takesRoom() bool {
+// TakesRoom reports whether a guest counts for the load and for the rules of others (Usage.pm, get_used_service_nodes).
+func (g Guest) TakesRoom() bool {
 	return g.State != "" && g.State != "stopped" && g.State != "request_start"
 }
 
 // countLoad returns the score of each node under the basic scheduler.
-func (s *Site) countLoad(ha HAState) map[string]int {
+func (s *Site) countLoad(haState HAState) map[string]int {
 	load := map[string]int{}
-	for _, g := range guestsWhere(ha.Guests, Guest.takesRoom) {
+	for _, g := range GuestsWhere(haState.Guests, Guest.TakesRoom) {
 		load[g.Node]++
 		load[g.Target]++
 	}
@@ -102,7 +102,7 @@ func (s *Site) countLoad(ha HAState) map[string]int {
 	}
 	for name, h := range s.Inventory {
 		for _, g := range h.Guests {
-			if ha.findGuest(g.ID) < 0 && !g.IsPaused {
+			if haState.FindGuest(g.ID) < 0 && !g.IsPaused {
 				load[name]++
 			}
 		}
@@ -113,17 +113,17 @@ func (s *Site) countLoad(ha HAState) map[string]int {
 // recoveryNodes returns by guest the node to which the basic scheduler recovers it, if there is one. Stopped guests are
 // recovered too, and take room until their new node has confirmed that they are off. So those that found no node try again.
 func (s *Site) recoveryNodes(lost, online []string) map[string]string {
-	ha, targets := s.HA, map[string]string{}
-	ha.Guests = slices.Clone(ha.Guests)
+	haState, targets := s.HA, map[string]string{}
+	haState.Guests = slices.Clone(haState.Guests)
 	for hasStopped := true; hasStopped; {
 		var stopping []*Guest
-		load := s.countLoad(ha)
-		for i := range ha.Guests {
-			g := &ha.Guests[i]
+		load := s.countLoad(haState)
+		for i := range haState.Guests {
+			g := &haState.Guests[i]
 			if !slices.Contains(lost, g.Node) || !s.isRecovered(*g) {
 				continue
 			}
-			choices := s.rules.choices(ha, g.ID, online)
+			choices := s.rules.choices(haState, g.ID, online)
 			if len(choices) == 0 {
 				continue
 			}
@@ -144,7 +144,7 @@ func (s *Site) recoveryNodes(lost, online []string) map[string]string {
 
 // isRecovered reports whether HA gives a guest another node when its own is fenced.
 func (s *Site) isRecovered(g Guest) bool {
-	isDisabled := g.State == "stopped" && s.rules.resources[g.ID].text("state") == "disabled"
+	isDisabled := g.State == "stopped" && s.rules.resources[g.ID].Text("state") == "disabled"
 	return !isDisabled && !g.IsFrozen() && g.State != "error"
 }
 
@@ -152,7 +152,7 @@ func (s *Site) isRecovered(g Guest) bool {
 func (s *Site) mayBeCrowdedOut(id string, leaving, online []string) bool {
 	choices, rivals, contested := s.rules.choices(s.HA, id, online), 0, map[string]bool{}
 	for _, other := range s.rules.apart[id] {
-		if g := s.HA.guest(other); g.takesRoom() && slices.Contains(leaving, g.Node) {
+		if g := s.HA.Guest(other); g.TakesRoom() && slices.Contains(leaving, g.Node) {
 			rivals++
 			for _, name := range s.rules.choices(s.HA, other, online) {
 				contested[name] = true
@@ -164,11 +164,11 @@ func (s *Site) mayBeCrowdedOut(id string, leaving, online []string) bool {
 
 // staysAway reports whether HA leaves a guest on its new node when the maintenance of its own ends.
 func (s *Site) staysAway(id string) bool {
-	failback := cmp.Or(s.rules.resources[id].text("failback"), "1")
-	if !isTrue(failback) || slices.ContainsFunc(s.rules.written[id], func(e entry) bool { return isTrue(e.text("nofailback")) }) {
+	failback := cmp.Or(s.rules.resources[id].Text("failback"), "1")
+	if !IsTrue(failback) || slices.ContainsFunc(s.rules.written[id], func(e Entry) bool { return IsTrue(e.Text("nofailback")) }) {
 		return true
 	}
-	hasPartner := slices.ContainsFunc(s.rules.together[id], func(other string) bool { return s.HA.guest(other).takesRoom() })
+	hasPartner := slices.ContainsFunc(s.rules.together[id], func(other string) bool { return s.HA.Guest(other).TakesRoom() })
 	return hasPartner && len(s.rules.affinity[id].best(s.onlineWithout(nil))) > 1
 }
 

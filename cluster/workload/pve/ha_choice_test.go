@@ -41,9 +41,9 @@ func readSimulations(t *testing.T, version string) (all []simulation) {
 }
 
 func (c simulation) site(t *testing.T) *Site {
-	ha, _ := parseHA(c.Files[managerStatusFile], "")
+	ha, _ := parseHA(c.Files[ManagerStatusFile], "")
 	guests := map[string][]string{}
-	for _, g := range guestsWhere(ha.Guests, Guest.takesRoom) {
+	for _, g := range GuestsWhere(ha.Guests, Guest.TakesRoom) {
 		guests[g.Node] = append(guests[g.Node], g.ID+"\nmemory: 16")
 	}
 	for id, name := range c.Unmanaged {

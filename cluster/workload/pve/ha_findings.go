@@ -37,7 +37,7 @@ func IsHAOff(v *view.View, f *node.Facts) bool {
 // DiagnoseHA finds what keeps HA from watching over its guests. It leaves out what an operation
 // of clusterctl does to HA while it runs.
 func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
-	on := haContact(v)
+	on := HAContact(v)
 	if on == nil {
 		return
 	}
@@ -61,7 +61,7 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 		switch {
 		case g.State == "error":
 			ps.Warn(problem.CodeHAGuest, g.Node,
-				howto.Step("Fix the cause, then clear the error state", view.CommandOnNode(on, howToReset(on.Facts.PVE, g.ID, "disabled"))),
+				howto.Step("Fix the cause, then clear the error state", view.CommandOnNode(on, HowToReset(on.Facts.PVE, g.ID, "disabled"))),
 				"HA guest %s is in the error state, and HA has stopped trying to recover it", g.ID)
 		case g.IsFrozen() && v.FindByName(g.Node) < 0 && v.FindParked(g.Node) == nil:
 			ps.Warn(problem.CodeHAGuest, "", howToAdopt(g, on),
@@ -70,8 +70,8 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 	}
 }
 
-// haContact returns a node on which ha-manager can be run, or nil if this is not Proxmox VE.
-func haContact(v *view.View) *view.Node {
+// HAContact returns a node on which ha-manager can be run, or nil if this is not Proxmox VE.
+func HAContact(v *view.View) *view.Node {
 	var found *view.Node
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
@@ -91,8 +91,8 @@ func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha HAState) {
 	case lrm.Stopping():
 		*ps = append(*ps, stuckLRM(problem.Warning, problem.CodeHAGuest, n, ha))
 	case lrm.Loaded && !lrm.Running() && !startsAtBoot(v, LrmUnit):
-		if ids := requestedOn(n.Facts.PVE, n.Name); len(ids) > 0 {
-			ps.Warn(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, enableHA)),
+		if ids := RequestedOn(n.Facts.PVE, n.Name); len(ids) > 0 {
+			ps.Warn(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, EnableHA)),
 				"HA is disabled and is not protecting %s", problem.AndList(ids))
 		}
 	}
@@ -107,27 +107,27 @@ func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha HAS
 		message = "pve-ha-lrm is still stopping and will hold the watchdog until HA has frozen " + problem.AndList(GuestIDs(active))
 	}
 	switch moving := ha.Moving(n.Name); {
-	case ha.ignoresGuestsOf(n.Name):
+	case ha.IgnoresGuestsOf(n.Name):
 		remedy = howto.Step("Arm HA so that it can freeze the guests", view.CommandOnNode(n, "ha-manager crm-command arm-ha"))
 	case len(moving) > 0:
 		remedy = howto.If(fmt.Sprintf("If the migration of %s does not start, cancel it (the guest keeps running)", moving[0].ID),
-			view.CommandOnNode(n, howToReset(n.Facts.PVE, moving[0].ID, "ignored")))
+			view.CommandOnNode(n, HowToReset(n.Facts.PVE, moving[0].ID, "ignored")))
 	}
 	return problem.New(severity, code, n.Name, remedy, "%s", message)
 }
 
-// howToReset returns the commands that make the master forget the state of a guest. It has a round every ten seconds.
+// HowToReset returns the commands that make the master forget the state of a guest. It has a round every ten seconds.
 // The guest ends in the state that the admin has asked for.
-func howToReset(p *node.PVE, id, through string) string {
-	return fmt.Sprintf("ha-manager set %s --state %s && sleep 25 && ha-manager set %[1]s --state %[3]s", id, through, requestedState(p, id))
+func HowToReset(p *node.PVE, id, through string) string {
+	return fmt.Sprintf("ha-manager set %s --state %s && sleep 25 && ha-manager set %[1]s --state %[3]s", id, through, RequestedState(p, id))
 }
 
 // howToAdopt returns the remedy for a guest that is frozen on a former node.
 func howToAdopt(g Guest, on *view.Node) howto.Remedy {
-	commands := howToReset(on.Facts.PVE, g.ID, "ignored")
+	commands := HowToReset(on.Facts.PVE, g.ID, "ignored")
 	for _, file := range on.Facts.PVE.Homes[g.Node] {
-		if guestIDOf(file) == g.ID {
-			commands = moveGuestCommand(file, g.Node, on.Name) + " && " + commands
+		if GuestIDOf(file) == g.ID {
+			commands = MoveGuestCommand(file, g.Node, on.Name) + " && " + commands
 		}
 	}
 	return howto.If("Once you are certain that the guest is no longer running on "+g.Node+", recover it", view.CommandOnNode(on, commands))
@@ -137,7 +137,7 @@ func howToAdopt(g Guest, on *view.Node) howto.Remedy {
 // status shows both, but does not count them as problems.
 func FindHAPauses(v *view.View) problem.Problems {
 	var ps problem.Problems
-	ha, on := ReadHA(v), haContact(v)
+	ha, on := ReadHA(v), HAContact(v)
 	if on == nil || on.Facts.Holder != nil {
 		return nil
 	}
@@ -151,7 +151,7 @@ func FindHAPauses(v *view.View) problem.Problems {
 				"the node is in HA maintenance mode (%s) and will not take over any guests", ha.DescribeDrain(name))
 		}
 		f := v.Node(name).Facts
-		frozen := guestsWhere(ha.GuestsOn(name), Guest.IsFrozen)
+		frozen := GuestsWhere(ha.GuestsOn(name), Guest.IsFrozen)
 		if isThawing := f != nil && f.Units[LrmUnit].Running(); len(frozen) > 0 && ha.Disarm == "" && !isThawing {
 			ps.Warn(problem.CodeHAGuest, name, howto.Step("Start HA on the node", howto.Tool("start", name)),
 				"HA has frozen %s; failover is not possible until HA is running on this node again", problem.AndList(GuestIDs(frozen)))

@@ -16,8 +16,8 @@ import (
 // and warnings, and what is not known.
 func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Problems, risks []risk.Risk) {
 	var managed []string
-	var harms []harm
-	online, cluster := s.onlineWithout(stop.Nodes), s.estateOn(s.v.PVEMember())
+	var harms []Harm
+	online, cluster := s.onlineWithout(stop.Nodes), s.EstateOn(s.v.PVEMember())
 	for _, g := range guests {
 		if g.Effect == risk.Stuck || g.Effect == risk.ShutDown {
 			continue
@@ -29,7 +29,7 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Probl
 			s.checkReplicasOfHA(&ps, g, append(s.stopoversOfHA(g.ID, g.From, stop.Nodes), targets...))
 			s.checkTargetsOfHA(&ps, g, targets, stop.To)
 		}
-		harms = append(harms, cluster.findHarmOfMove(guestAt(g.ID, g.From), targets)...)
+		harms = append(harms, cluster.FindHarmOfMove(GuestAt(g.ID, g.From), targets)...)
 		if g.IsHA && s.mayBeCrowdedOut(g.ID, stop.Nodes, online) {
 			risks = append(risks, s.crowdedOut(g.ID))
 		}
@@ -40,7 +40,7 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Probl
 			}
 		}
 	}
-	reportHarm(&ps, harms)
+	ReportHarm(&ps, harms)
 	return ps, append(risks, s.findUnread(managed)...)
 }
 
@@ -114,8 +114,8 @@ func (s *Site) checkReturn(ps *problem.Problems, g Guest, name string, inventory
 func (c haConfig) asWritten(id string) haRules {
 	affinity := c.affinity[id]
 	for _, e := range c.written[id] {
-		if e.kind == "node-affinity" && e.text("affinity") != "negative" {
-			affinity = nodeAffinity{parsePriorities(e.text("nodes")), isTrue(e.text("strict"))}
+		if e.Kind == "node-affinity" && e.Text("affinity") != "negative" {
+			affinity = nodeAffinity{parsePriorities(e.Text("nodes")), IsTrue(e.Text("strict"))}
 		}
 	}
 	return haRules{affinity: map[string]nodeAffinity{id: affinity}}

@@ -73,23 +73,23 @@ func (f fileSettings) unread(owner string, options map[string]string) []risk.Ris
 	return f.Unread(owner, names...)
 }
 
-// options returns the keys and values of an entry.
-func (e entry) options() map[string]string {
-	if e.kind == "" {
+// Options returns the keys and values of an entry.
+func (e Entry) Options() map[string]string {
+	if e.Kind == "" {
 		return nil
 	}
-	options := map[string]string{"type": e.kind}
-	for _, line := range e.lines {
-		if m := entryKey.FindStringSubmatch(line); m != nil && !strings.HasPrefix(m[1], "#") {
+	options := map[string]string{"type": e.Kind}
+	for _, line := range e.Lines {
+		if m := EntryKey.FindStringSubmatch(line); m != nil && !strings.HasPrefix(m[1], "#") {
 			options[m[1]] = m[2]
 		}
 	}
 	return options
 }
 
-// options returns the parts of a line such as "crs: ha=static,ha-rebalance-on-start=1".
-func (d datacenter) options(key string) map[string]string {
-	_, text := d.lastLine(key)
+// Options returns the parts of a line such as "crs: ha=static,ha-rebalance-on-start=1".
+func (d Datacenter) Options(key string) map[string]string {
+	_, text := d.LastLine(key)
 	options := map[string]string{}
 	for part := range strings.SplitSeq(text, ",") {
 		if name, value, _ := strings.Cut(part, "="); strings.TrimSpace(part) != "" {
@@ -101,12 +101,12 @@ func (d datacenter) options(key string) map[string]string {
 
 // ShutdownPolicy returns what HA does with the guests of a node that shuts down. All but migrate stop them (LRM.pm, shutdown_request).
 func (s *Site) ShutdownPolicy() string {
-	return cmp.Or(s.datacenter.options("ha")["shutdown_policy"], "conditional")
+	return cmp.Or(s.datacenter.Options("ha")["shutdown_policy"], "conditional")
 }
 
 // hasBasicScheduler reports whether HA chooses a node by counting guests. The others go by processors and memory.
 func (s *Site) hasBasicScheduler() bool {
-	return cmp.Or(s.datacenter.options("crs")["ha"], "basic") == "basic"
+	return cmp.Or(s.datacenter.Options("crs")["ha"], "basic") == "basic"
 }
 
 // findUnread returns what is not known about how HA treats some of its guests, each once.
@@ -115,7 +115,7 @@ func (s *Site) findUnread(ids []string) []risk.Risk {
 		return nil
 	}
 	const file = "datacenter.cfg"
-	risks := slices.Concat(haOptions.unread(file, s.datacenter.options("ha")), schedulerOptions.unread(file, s.datacenter.options("crs")))
+	risks := slices.Concat(haOptions.unread(file, s.datacenter.Options("ha")), schedulerOptions.unread(file, s.datacenter.Options("crs")))
 	if s.rules.err != nil {
 		risks = append(risks, risk.Risk{
 			Code: problem.CodeNotKnown, Subject: "ha-rules", IsUnknown: true,
@@ -125,10 +125,10 @@ func (s *Site) findUnread(ids []string) []risk.Risk {
 	}
 	isRead := map[string]bool{}
 	for _, id := range ids {
-		risks = append(risks, haResourceSettings.unread(id, s.rules.resources[id].options())...)
+		risks = append(risks, haResourceSettings.unread(id, s.rules.resources[id].Options())...)
 		for _, e := range append(s.rules.rulesFor(id), s.rules.written[""]...) {
 			if name := describeRule(e); !isRead[name] {
-				risks, isRead[name] = append(risks, haRuleSettings.unread(name, e.options())...), true
+				risks, isRead[name] = append(risks, haRuleSettings.unread(name, e.Options())...), true
 			}
 		}
 	}
@@ -140,9 +140,9 @@ func (s *Site) findDroppedRules(ids []string) (flaws []risk.Risk) {
 	for _, id := range ids {
 		for _, e := range s.rules.written[id] {
 			reason := s.rules.conflicts[ruleName(e)]
-			if reason != "" && !slices.ContainsFunc(flaws, func(r risk.Risk) bool { return r.Subject == e.id }) {
+			if reason != "" && !slices.ContainsFunc(flaws, func(r risk.Risk) bool { return r.Subject == e.ID }) {
 				flaws = append(flaws, risk.Risk{
-					Code: problem.CodeHARule, Subject: e.id, Message: "HA ignores " + describeRule(e) + ": " + reason,
+					Code: problem.CodeHARule, Subject: e.ID, Message: "HA ignores " + describeRule(e) + ": " + reason,
 					Remedy: howto.Step("Change or remove the rule (see ha-manager rules config)"),
 				})
 			}

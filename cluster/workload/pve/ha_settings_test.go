@@ -12,15 +12,15 @@ import (
 // withRules adds what pve-ha-manager answers for rules that neither conflict nor combine.
 func withRules(sections texts, file string) texts {
 	rules := map[string]any{}
-	for _, e := range sectionsOf(file) {
+	for _, e := range SectionsOf(file) {
 		guests, nodes := map[string]int{}, map[string]any{}
-		for _, id := range splitNodeList(e.text("resources")) {
+		for _, id := range SplitNodeList(e.Text("resources")) {
 			guests[id] = 1
 		}
-		for name, priority := range parsePriorities(e.text("nodes")) {
+		for name, priority := range parsePriorities(e.Text("nodes")) {
 			nodes[name] = map[string]int{"priority": priority}
 		}
-		rules[e.id] = map[string]any{"type": e.kind, "affinity": e.text("affinity"), "strict": e.text("strict"), "resources": guests, "nodes": nodes}
+		rules[e.ID] = map[string]any{"type": e.Kind, "affinity": e.Text("affinity"), "strict": e.Text("strict"), "resources": guests, "nodes": nodes}
 	}
 	answer, _ := json.Marshal(map[string]any{"rules": rules})
 	sections["ha-rules"] = string(answer)
@@ -64,23 +64,23 @@ func TestWhatTheSettingsOfHAMakeOfAFailure(t *testing.T) {
 		{files: texts{"datacenter": "crs: ha=static"}, want: "[vm:1: n1 -> HA's choice] []"},
 		{files: texts{"datacenter": "crs: ha=clever"}, want: "the crs option ha=clever of datacenter.cfg"},
 		{files: texts{"datacenter": "ha: patience=1"}, want: "the ha option patience"},
-		{files: texts{haResourcesFile: "vm: 1\n\tafter vm:2\n"}, want: "the HA setting after of vm:1"},
-		{files: texts{haResourcesFile: "vm: 2\n\tafter vm:1\n"}, want: "n3] []"},
-		{files: texts{haRulesFile: "order: a\n\tresources vm:1\n"}, want: "type=order of HA rule a"},
-		{files: texts{haRulesFile: "order: a\n\tresources vm:1\n\tdisable 1\n"}, want: "n3] []"},
-		{files: texts{haRulesFile: "node-affinity: a\n\ttags db\n"}, want: "tags of HA rule a"},
-		{files: texts{haRulesFile: avoid}, want: "did not report which nodes are allowed by rule a"},
-		{files: texts{haRulesFile: avoid}, answer: "oops", want: "cannot determine the effect of the HA rules"},
-		{files: texts{haRulesFile: avoid}, answer: `{"conflicts":{"a":{"nodes":["too few"]}}}`, want: "HA ignores HA rule a: too few"},
-		{files: texts{haRulesFile: avoid}, want: "[vm:1: n1 -> n2] []", answer: `{"rules":{"a":{"type":"node-affinity","affinity":"negative",
+		{files: texts{HAResourcesFile: "vm: 1\n\tafter vm:2\n"}, want: "the HA setting after of vm:1"},
+		{files: texts{HAResourcesFile: "vm: 2\n\tafter vm:1\n"}, want: "n3] []"},
+		{files: texts{HARulesFile: "order: a\n\tresources vm:1\n"}, want: "type=order of HA rule a"},
+		{files: texts{HARulesFile: "order: a\n\tresources vm:1\n\tdisable 1\n"}, want: "n3] []"},
+		{files: texts{HARulesFile: "node-affinity: a\n\ttags db\n"}, want: "tags of HA rule a"},
+		{files: texts{HARulesFile: avoid}, want: "did not report which nodes are allowed by rule a"},
+		{files: texts{HARulesFile: avoid}, answer: "oops", want: "cannot determine the effect of the HA rules"},
+		{files: texts{HARulesFile: avoid}, answer: `{"conflicts":{"a":{"nodes":["too few"]}}}`, want: "HA ignores HA rule a: too few"},
+		{files: texts{HARulesFile: avoid}, want: "[vm:1: n1 -> n2] []", answer: `{"rules":{"a":{"type":"node-affinity","affinity":"negative",
 "resources":{"vm:1":1}}},"compiled":{"vm:1":{"nodes":{"n2":{"priority":0},"n3":{"priority":-1}}}}}`},
 	} {
-		n1, other := running("vm:1\n"), withRules(texts{}, c.files[haRulesFile])
+		n1, other := running("vm:1\n"), withRules(texts{}, c.files[HARulesFile])
 		if c.answer != "" {
 			other["ha-rules"] = c.answer
 		}
 		maps.Copy(n1, other)
-		c.files[managerStatusFile] = twoHAGuests
+		c.files[ManagerStatusFile] = twoHAGuests
 		s := siteOf(t, c.files, n1, other, other)
 		s.datacenter = ParseDatacenter([]byte(c.files["datacenter"]))
 		e := lose(s, "n1")
@@ -92,7 +92,7 @@ func TestWhatTheSettingsOfHAMakeOfAFailure(t *testing.T) {
 
 func TestGuestsThatRunApartCompeteForTheLastNode(t *testing.T) {
 	const rule = "resource-affinity: far\n\taffinity negative\n\tresources vm:1,vm:2\n"
-	s := siteOf(t, texts{managerStatusFile: twoHAGuests, haRulesFile: rule}, withRules(running("vm:1\n"), rule), running("vm:2\n"), nil)
+	s := siteOf(t, texts{ManagerStatusFile: twoHAGuests, HARulesFile: rule}, withRules(running("vm:1\n"), rule), running("vm:2\n"), nil)
 	if e := lose(s, "n1", "n2"); len(e.Stops) != 1 {
 		t.Errorf("after a failure: %+v", e)
 	}
@@ -109,7 +109,7 @@ func FuzzHAAndReplication(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file, answer string) {
 		n1 := running("vm:1\nscsi0: tank:vm-1-disk-0")
 		maps.Copy(n1, texts{"ha-rules": answer, "replication": answer, "replication-clock": "9", "replication-units": "active"})
-		files := texts{managerStatusFile: twoHAGuests, haRulesFile: file, haGroupsFile: file, haResourcesFile: file, "replication.cfg": file}
+		files := texts{ManagerStatusFile: twoHAGuests, HARulesFile: file, HAGroupsFile: file, HAResourcesFile: file, "replication.cfg": file}
 		if e := lose(siteOf(t, files, n1, nil, nil), "n1"); len(e.Moves)+len(e.Stops) != 1 {
 			t.Errorf("got %+v", e)
 		}

@@ -17,9 +17,9 @@ import (
 
 // The files of HA below /etc/pve.
 const (
-	managerStatusFile = pveha.StatusFile
-	crmCommandsFile   = "ha/crm_commands" // what ha-manager has queued for the master, a command on each line
-	haResourcesFile   = "ha/resources.cfg"
+	ManagerStatusFile = pveha.StatusFile
+	CrmCommandsFile   = "ha/crm_commands" // what ha-manager has queued for the master, a command on each line
+	HAResourcesFile   = "ha/resources.cfg"
 )
 
 // maxHAFile is the most bytes that parseHA reads of a file. pmxcfs stores no larger one.
@@ -60,12 +60,13 @@ type Guest struct {
 // IsFrozen reports whether HA leaves the guest alone until pve-ha-lrm of its node is back.
 func (g Guest) IsFrozen() bool { return g.State == "freeze" }
 
-// isActive reports whether pve-ha-lrm waits for the guest before it exits (Tools.pm, count_active_services).
-func (g Guest) isActive() bool {
+// IsActive reports whether pve-ha-lrm waits for the guest before it exits (Tools.pm, count_active_services).
+func (g Guest) IsActive() bool {
 	return !slices.Contains([]string{"stopped", "freeze", "error", "request_start"}, g.State)
 }
 
-func (g Guest) involves(name string) bool { return g.Node == name || g.Target == name }
+// Involves reports whether the guest is on a node, or moves to it.
+func (g Guest) Involves(name string) bool { return g.Node == name || g.Target == name }
 
 // ReadHA returns the state of HA. It asks a node with quorum if there is one, because /etc/pve
 // of the others may be out of date.
@@ -75,36 +76,36 @@ func ReadHA(v *view.View) HAState {
 		switch p := f.PVE; {
 		case p == nil || !p.Mounted || p.Homes == nil:
 		case p.Writable && len(p.Peers) > 0:
-			return haOf(p)
+			return HAOf(p)
 		case found == nil:
 			found = p
 		}
 	}
-	return haOf(found)
+	return HAOf(found)
 }
 
-// haOf returns the state of HA as one node has it. p may be nil.
-func haOf(p *node.PVE) HAState {
+// HAOf returns the state of HA as one node has it. p may be nil.
+func HAOf(p *node.PVE) HAState {
 	if p == nil {
 		return HAState{}
 	}
-	ha, err := parseHA(p.Files[managerStatusFile], p.Files[crmCommandsFile])
+	ha, err := parseHA(p.Files[ManagerStatusFile], p.Files[CrmCommandsFile])
 	ha.Err = err
 	return ha
 }
 
-// guestIDOf returns ct:200 for lxc/200.conf, and "" for a file that is no guest's configuration.
-func guestIDOf(file string) string {
+// GuestIDOf returns ct:200 for lxc/200.conf, and "" for a file that is no guest's configuration.
+func GuestIDOf(file string) string {
 	dir, base := path.Split(file)
 	kind := map[string]string{"qemu-server/": "vm:", "lxc/": "ct:"}[dir]
-	if kind == "" || !guestConf.MatchString(base) {
+	if kind == "" || !GuestConf.MatchString(base) {
 		return ""
 	}
 	return kind + strings.TrimSuffix(base, ".conf")
 }
 
-// guestID matches the IDs of guests. Remedies have them in commands.
-var guestID = regexp.MustCompile(`^[a-z]+:[0-9]+$`)
+// GuestID matches the IDs of guests. Remedies have them in commands.
+var GuestID = regexp.MustCompile(`^[a-z]+:[0-9]+$`)
 
 // parseHA reads manager_status and crm_commands. Either may be empty.
 func parseHA(status, commands string) (HAState, error) {
@@ -114,7 +115,7 @@ func parseHA(status, commands string) (HAState, error) {
 	var raw pveha.ManagerStatus
 	if strings.TrimSpace(status) != "" {
 		if err := json.Unmarshal([]byte(status), &raw); err != nil {
-			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: %w", managerStatusFile, err)
+			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: %w", ManagerStatusFile, err)
 		}
 	}
 	ha := HAState{Master: raw.Master, Disarm: raw.Disarm.Mode, Nodes: map[string]HANode{}}
@@ -123,8 +124,8 @@ func parseHA(status, commands string) (HAState, error) {
 		ha.Nodes[name] = HANode{State: state, WantsMaintenance: raw.Requests[name].Maintenance == "1"}
 	}
 	for _, id := range slices.Sorted(maps.Keys(raw.Services)) {
-		if !guestID.MatchString(id) {
-			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: invalid guest ID %q", managerStatusFile, id)
+		if !GuestID.MatchString(id) {
+			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: invalid guest ID %q", ManagerStatusFile, id)
 		}
 		s := raw.Services[id]
 		ha.Guests = append(ha.Guests, Guest{
@@ -145,7 +146,7 @@ func parseHA(status, commands string) (HAState, error) {
 func (ha *HAState) applyCommand(words []string) {
 	switch verb := words[0]; {
 	case (verb == "migrate" || verb == "relocate") && len(words) == 3:
-		if i := ha.findGuest(words[1]); i >= 0 && ha.Guests[i].Node != words[2] && !ha.Guests[i].IsFrozen() {
+		if i := ha.FindGuest(words[1]); i >= 0 && ha.Guests[i].Node != words[2] && !ha.Guests[i].IsFrozen() {
 			ha.Guests[i].Target = words[2]
 		}
 	case verb == "enable-node-maintenance" && len(words) == 2 && ha.Disarm == "":
@@ -159,8 +160,8 @@ func (ha *HAState) applyCommand(words []string) {
 	}
 }
 
-// findGuest returns the index of a guest in Guests, or -1.
-func (ha HAState) findGuest(id string) int {
+// FindGuest returns the index of a guest in Guests, or -1.
+func (ha HAState) FindGuest(id string) int {
 	i, found := slices.BinarySearchFunc(ha.Guests, id, func(g Guest, id string) int { return strings.Compare(g.ID, id) })
 	if !found {
 		return -1
@@ -168,7 +169,8 @@ func (ha HAState) findGuest(id string) int {
 	return i
 }
 
-func guestsWhere(guests []Guest, is func(Guest) bool) []Guest {
+// GuestsWhere returns the guests for which is holds.
+func GuestsWhere(guests []Guest, is func(Guest) bool) []Guest {
 	return lists.Filter(guests, is)
 }
 
@@ -183,24 +185,24 @@ func GuestIDs(guests []Guest) []string {
 
 // GuestsOn returns the HA guests of a node.
 func (ha HAState) GuestsOn(name string) []Guest {
-	return guestsWhere(ha.Guests, func(g Guest) bool { return g.Node == name })
+	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.Node == name })
 }
 
 // Unmanaged returns those of the guests that are outside HA. Maintenance mode does not move them.
 func (ha HAState) Unmanaged(ids []string) []string {
-	return lists.Filter(ids, func(id string) bool { return ha.findGuest(id) < 0 })
+	return lists.Filter(ids, func(id string) bool { return ha.FindGuest(id) < 0 })
 }
 
 // Started returns the guests that HA keeps running.
 func (ha HAState) Started() []Guest {
-	return guestsWhere(ha.Guests, func(g Guest) bool { return g.State == "started" })
+	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.State == "started" })
 }
 
 // Moving returns the guests that move from or to these nodes, or are queued to. Without nodes, it
 // returns all that move.
 func (ha HAState) Moving(nodes ...string) []Guest {
-	return guestsWhere(ha.Guests, func(g Guest) bool {
-		return g.Target != "" && (len(nodes) == 0 || slices.ContainsFunc(nodes, g.involves))
+	return GuestsWhere(ha.Guests, func(g Guest) bool {
+		return g.Target != "" && (len(nodes) == 0 || slices.ContainsFunc(nodes, g.Involves))
 	})
 }
 
@@ -212,26 +214,26 @@ func (ha HAState) IsInMaintenance(name string) bool {
 // IsDrained reports whether a node is in maintenance mode, stays in it, and has no HA guest left
 // that may run. HA does not move stopped guests.
 func (ha HAState) IsDrained(name string) bool {
-	mayRun := func(g Guest) bool { return g.involves(name) && (g.State != "stopped" || g.Target != "") }
+	mayRun := func(g Guest) bool { return g.Involves(name) && (g.State != "stopped" || g.Target != "") }
 	return ha.Nodes[name] == HANode{State: "maintenance", WantsMaintenance: true} && !slices.ContainsFunc(ha.Guests, mayRun)
 }
 
 // Pinned returns the guests that stay on a node in maintenance mode, because HA has found no other
 // node for them.
 func (ha HAState) Pinned(name string) []Guest {
-	return guestsWhere(ha.GuestsOn(name), func(g Guest) bool {
+	return GuestsWhere(ha.GuestsOn(name), func(g Guest) bool {
 		return ha.Nodes[name].WantsMaintenance && g.State == "started" && g.Target == "" && g.MaintenanceNode == name
 	})
 }
 
 // activeOn returns the guests for which pve-ha-lrm of a node waits before it exits.
 func (ha HAState) activeOn(name string) []Guest {
-	return guestsWhere(ha.Guests, func(g Guest) bool { return g.involves(name) && g.isActive() })
+	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.Involves(name) && g.IsActive() })
 }
 
-// ignoresGuestsOf reports whether HA is disarmed, and has not frozen the guests of a node. If
+// IgnoresGuestsOf reports whether HA is disarmed, and has not frozen the guests of a node. If
 // pve-ha-lrm is told to stop there, it takes the watchdog, and waits for a freeze that never comes.
-func (ha HAState) ignoresGuestsOf(name string) bool {
+func (ha HAState) IgnoresGuestsOf(name string) bool {
 	return ha.Disarm == "ignore" && len(ha.activeOn(name)) > 0
 }
 

@@ -34,7 +34,7 @@ func FuzzParseHA(f *testing.F) {
 	f.Fuzz(func(t *testing.T, status, commands string) {
 		ha, _ := parseHA(status, commands)
 		for i, g := range ha.Guests {
-			if !guestID.MatchString(g.ID) || ha.findGuest(g.ID) != i {
+			if !GuestID.MatchString(g.ID) || ha.FindGuest(g.ID) != i {
 				t.Errorf("guest %d is %+v", i, g)
 			}
 		}

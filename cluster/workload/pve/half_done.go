@@ -77,13 +77,13 @@ type comparison struct {
 	leads          bool // pmxcfs would keep its database, and replace the cluster's
 	differs        bool // in more than generated files
 	hasOtherConf   bool
-	ownChanges     ownChanges // what only the node has written
-	clusterChanges ownChanges // what the cluster may have written without the node
+	ownChanges     OwnChanges // what only the node has written
+	clusterChanges OwnChanges // what the cluster may have written without the node
 }
 
 // overwritesCluster reports whether the cluster would lose its corosync.conf or changes of its own if the node rejoined.
 func (c comparison) overwritesCluster() bool {
-	return c.leads && (c.hasOtherConf || len(c.clusterChanges.names()) > 0)
+	return c.leads && (c.hasOtherConf || len(c.clusterChanges.Names()) > 0)
 }
 
 // guestsAtRisk returns the guests whose configuration the node would lose if it rejoined.
@@ -92,9 +92,9 @@ func (c comparison) guestsAtRisk() []string {
 	case c.leads:
 		return nil
 	case c.runsOwn:
-		return lists.AppendNew(slices.Clone(c.ownGuests), c.ownChanges.guests...)
+		return lists.AppendNew(slices.Clone(c.ownGuests), c.ownChanges.Guests...)
 	}
-	return c.ownChanges.guests
+	return c.ownChanges.Guests
 }
 
 // clusterCopy returns a node whose /etc/pve is the cluster's, preferably one with quorum. It is nil if there is none.
@@ -149,29 +149,29 @@ func readRunningGuests(ctx context.Context, n node.Node) ([]string, error) {
 	return strings.Fields(text), err
 }
 
-func compareDatabase(ownReplica, clusterReplica replica, hostname string, running []string) comparison {
-	own, cluster := ownReplica.files, clusterReplica.files
+func compareDatabase(ownReplica, clusterReplica Replica, hostname string, running []string) comparison {
+	own, cluster := ownReplica.Files, clusterReplica.Files
 	c := comparison{
 		settings: own.MissingFrom(cluster, hostname),
 		changed:  findDivergence(own, cluster, hostname),
-		hasConf:  own.has(confFile),
-		ca:       node.Hash([]byte(own[caFile])),
+		hasConf:  own.Has(ConfFile),
+		ca:       node.Hash([]byte(own[CAFile])),
 
-		leads:          compareReplicas(ownReplica, clusterReplica) > 0,
-		differs:        own.differsFrom(cluster),
-		hasOtherConf:   own[confFile] != cluster[confFile],
-		ownChanges:     ownReplica.changesMissingFrom(clusterReplica),
-		clusterChanges: clusterReplica.changesSinceParting(ownReplica),
+		leads:          CompareReplicas(ownReplica, clusterReplica) > 0,
+		differs:        own.DiffersFrom(cluster),
+		hasOtherConf:   own[ConfFile] != cluster[ConfFile],
+		ownChanges:     ownReplica.ChangesMissingFrom(clusterReplica),
+		clusterChanges: clusterReplica.ChangesSinceParting(ownReplica),
 	}
-	theirs := cluster.guests()
-	for _, g := range own.guests() {
-		other, isTaken := theirs[g.number]
-		runs := slices.Contains(running, g.id)
-		if node.IsHostname(hostname, g.home) && (!isTaken || runs && other.path != g.path) {
-			c.ownGuests, c.runsOwn = append(c.ownGuests, g.id), c.runsOwn || runs
+	theirs := cluster.Guests()
+	for _, g := range own.Guests() {
+		other, isTaken := theirs[g.Number]
+		runs := slices.Contains(running, g.ID)
+		if node.IsHostname(hostname, g.Home) && (!isTaken || runs && other.Path != g.Path) {
+			c.ownGuests, c.runsOwn = append(c.ownGuests, g.ID), c.runsOwn || runs
 		}
 	}
-	slices.SortFunc(c.ownGuests, compareGuestIDs)
+	slices.SortFunc(c.ownGuests, CompareGuestIDs)
 	return c
 }
 
@@ -200,14 +200,14 @@ func FindHalfDone(v *view.View, members Members, compared Comparisons) []HalfDon
 		}
 		c, wasCompared := compared[n.Name]
 		j := halfDoneJudge{v: v, n: n, cluster: source.Facts.PVE}
-		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guestFiles(j.cluster, n.Name)) == 0 &&
+		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(GuestFiles(j.cluster, n.Name)) == 0 &&
 			FormerHome(v, n) == ""
 		if wasCompared && c.err == nil {
 			j.database = &c
 		}
 		if h := j.judge(); h.Procedure != "" {
 			h.Node, h.OwnGuests, h.OwnSettings, h.Unread = n, j.ownGuests(), c.settings, c.err
-			h.HAGuests, h.Changed = requestedOn(j.cluster, n.Name), c.changed
+			h.HAGuests, h.Changed = RequestedOn(j.cluster, n.Name), c.changed
 			j.addHAStop(&h)
 			j.addProtection(&h)
 			all = append(all, h)
@@ -263,16 +263,16 @@ func (j halfDoneJudge) judgeUnlisted() HalfDone {
 func (j halfDoneJudge) staleGuests() []StaleGuest {
 	f := j.n.Facts
 	isElsewhere := map[string]bool{}
-	for id, home := range homesOf(j.cluster) {
+	for id, home := range HomesOf(j.cluster) {
 		_, number, _ := strings.Cut(id, ":")
 		isElsewhere[number] = !node.IsHostname(f.Hostname, home)
 	}
 
 	var stale []StaleGuest
 	for _, home := range slices.Sorted(maps.Keys(f.PVE.Homes)) {
-		for _, file := range guestFiles(f.PVE, home) {
-			if node.IsHostname(f.Hostname, home) && isElsewhere[guestNumber(file)] {
-				stale = append(stale, StaleGuest{Number: guestNumber(file), File: file})
+		for _, file := range GuestFiles(f.PVE, home) {
+			if node.IsHostname(f.Hostname, home) && isElsewhere[GuestNumber(file)] {
+				stale = append(stale, StaleGuest{Number: GuestNumber(file), File: file})
 			}
 		}
 	}
@@ -343,13 +343,13 @@ func (j halfDoneJudge) ownGuests() []string {
 		return nil
 	}
 	var ids []string
-	inCluster := homesOf(j.cluster)
-	for id, home := range homesOf(j.n.Facts.PVE) {
+	inCluster := HomesOf(j.cluster)
+	for id, home := range HomesOf(j.n.Facts.PVE) {
 		if node.IsHostname(j.n.Facts.Hostname, home) && inCluster[id] == "" {
 			ids = append(ids, id)
 		}
 	}
-	slices.SortFunc(ids, compareGuestIDs)
+	slices.SortFunc(ids, CompareGuestIDs)
 	return ids
 }
 
@@ -357,7 +357,7 @@ func (j halfDoneJudge) ownGuests() []string {
 func (j halfDoneJudge) addHAStop(h *HalfDone) {
 	f := j.n.Facts
 	isAlone := view.IsDetached(f) || h.FirstScript != ""
-	if h.Procedure == Join || !isAlone || len(sectionsOf(j.cluster.Files[haResourcesFile])) == 0 {
+	if h.Procedure == Join || !isAlone || len(SectionsOf(j.cluster.Files[HAResourcesFile])) == 0 {
 		return
 	}
 	if !f.Units[CrmUnit].Running() && !f.Units[LrmUnit].Running() {
@@ -417,9 +417,9 @@ func guestsAtStake(f, source *node.Facts) []string {
 	}
 	var kept []string
 	for home := range source.PVE.Homes {
-		for _, file := range guestFiles(source.PVE, home) {
+		for _, file := range GuestFiles(source.PVE, home) {
 			if node.IsHostname(f.Hostname, home) && slices.Contains(f.PVE.Homes[home], file) {
-				kept = append(kept, guestNumber(file))
+				kept = append(kept, GuestNumber(file))
 			}
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 )
 
-func describeHarm(found []harm) (all []string) {
+func describeHarm(found []Harm) (all []string) {
 	kinds := map[harmKind]string{uncovered: "uncovered", prunedMore: "pruned", disksExposed: "exposed", unstartable: "unstartable"}
 	for _, h := range found {
 		all = append(all, fmt.Sprint(h.guest, " ", kinds[h.kind], " ", h.where))
@@ -42,8 +42,8 @@ func TestAMoveThatCostsAGuestItsBackupsIsFound(t *testing.T) {
 		"an old job covers it everywhere": {jobs: all + onN1, n1: texts{"cron-jobs": cron + "vzdump --notes-template 'a --node n1' 100"}},
 		"that old job is switched off":    {jobs: all + onN1, n1: texts{"cron-jobs": cron + "#vzdump 100"}, want: lost},
 	} {
-		s := siteOf(t, texts{jobsFile: tt.jobs, storageFile: "dir: local\n\tpath /var/lib/vz\n\ndir: tank\n\tpath /tank\n\tnodes n1\n"}, tt.n1, tt.n2)
-		got := describeHarm(s.estateOn(s.v.PVEMember()).findHarmOfMove(guestAt("vm:100", "n1"), []string{"n2"}))
+		s := siteOf(t, texts{JobsFile: tt.jobs, StorageFile: "dir: local\n\tpath /var/lib/vz\n\ndir: tank\n\tpath /tank\n\tnodes n1\n"}, tt.n1, tt.n2)
+		got := describeHarm(s.EstateOn(s.v.PVEMember()).FindHarmOfMove(GuestAt("vm:100", "n1"), []string{"n2"}))
 		if fmt.Sprint(got) != "["+tt.want+"]" {
 			t.Errorf("%s: got %v, want %q", name, got, tt.want)
 		}
@@ -57,11 +57,11 @@ func TestARecoveryNamesTheGuestsThatLoseTheirBackups(t *testing.T) {
 		files, n1 texts
 		isNamed   bool
 	}{
-		"a job of the lost node":      {files: texts{jobsFile: "vzdump: a\n\tall 1\n\tnode n3\n"}, isNamed: true},
-		"its job is for other guests": {files: texts{jobsFile: "vzdump: a\n\tvmid 2\n\tnode n3\n"}},
+		"a job of the lost node":      {files: texts{JobsFile: "vzdump: a\n\tall 1\n\tnode n3\n"}, isNamed: true},
+		"its job is for other guests": {files: texts{JobsFile: "vzdump: a\n\tvmid 2\n\tnode n3\n"}},
 		"a job in vzdump.cron":        {n1: boundCron, isNamed: true},
-		"HA recovers the guest":       {files: texts{haResourcesFile: "vm: 1\n"}, n1: boundCron, isNamed: true},
-		"a default retention":         {files: texts{jobsFile: "vzdump: a\n\tall 1\n"}, n1: texts{"vzdump": keepsOne}},
+		"HA recovers the guest":       {files: texts{HAResourcesFile: "vm: 1\n"}, n1: boundCron, isNamed: true},
+		"a default retention":         {files: texts{JobsFile: "vzdump: a\n\tall 1\n"}, n1: texts{"vzdump": keepsOne}},
 	} {
 		lost := lostN3(t, tt.files, nil, nil, guest)
 		lost.site.Inventory["n1"] = hostOf("n1", tt.n1)
@@ -89,7 +89,7 @@ func TestARemovalNamesTheGuestsThatLoseTheirBackupsForGood(t *testing.T) {
 			s.HA.Guests, s.v.Node("n3").Facts = []Guest{{ID: "vm:1", Node: "n3", State: "fence"}}, nil
 		}, true},
 	} {
-		s := siteOf(t, texts{jobsFile: tt.jobs}, nil, nil, nil)
+		s := siteOf(t, texts{JobsFile: tt.jobs}, nil, nil, nil)
 		member := s.v.PVEMember().PVE
 		member.Homes["n1"] = []string{"qemu-server/1.conf"}
 		if tt.edit != nil {
@@ -117,7 +117,7 @@ func TestASeparationNamesTheGuestsThatDependOnSharedStorage(t *testing.T) {
 	} {
 		n1 := running("vm:1\nscsi0: nas:1/a.raw")
 		n1["access"] = tt.access
-		s := siteOf(t, texts{jobsFile: tt.jobs}, n1, running(tt.guest))
+		s := siteOf(t, texts{JobsFile: tt.jobs}, n1, running(tt.guest))
 		if got := describeHarm(SidesOfSeparation(s.v, s.v.Node("n2")).findHarm(s)); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %v, want %v", name, got, tt.want)
 		}

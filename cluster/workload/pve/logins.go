@@ -16,14 +16,14 @@ import (
 // address, and then the address in the migration network if there is one (SSHInfo.pm).
 
 // loginTarget is an address at which Proxmox VE logs in to a node.
-type loginTarget struct{ node, address string }
+type loginTarget struct{ Node, address string }
 
 // String returns the target as an argument of try_logins in script/pve_logins.sh.
-func (t loginTarget) String() string { return t.node + "=" + t.address }
+func (t loginTarget) String() string { return t.Node + "=" + t.address }
 
-// loginTargets returns the logins that a member has to try. It begins with the next node, so that the members do not all
+// LoginTargets returns the logins that a member has to try. It begins with the next node, so that the members do not all
 // try the same one at once.
-func loginTargets(v *view.View, from string) []string {
+func LoginTargets(v *view.View, from string) []string {
 	p := v.Node(from).Facts.PVE
 	own := slices.IndexFunc(p.Peers, func(peer node.PVEPeer) bool { return node.SameLabel(peer.Name, from) })
 	if own < 0 || !p.Writable {
@@ -55,42 +55,42 @@ const (
 	rootRefused     sshFault = "root-refused"
 )
 
-// sshState is what a node reports about its logins to the others, and about its own SSH setup.
-type sshState struct {
+// SSHState is what a node reports about its logins to the others, and about its own SSH setup.
+type SSHState struct {
 	isKnown bool
 	faults  []string
 	ports   []string // on which its sshd listens
-	failed  []failedLogin
+	Failed  []FailedLogin
 }
 
-func (s sshState) has(fault sshFault) bool { return slices.Contains(s.faults, string(fault)) }
+func (s SSHState) has(fault sshFault) bool { return slices.Contains(s.faults, string(fault)) }
 
-// failedLogin is a login that Proxmox VE cannot use.
-type failedLogin struct {
+// FailedLogin is a login that Proxmox VE cannot use.
+type FailedLogin struct {
 	loginTarget
 	message string // the last line of ssh's errors, or the first line that the login has printed
 	isNoisy bool   // it works, but prints something
 }
 
-// parseSSHState reads the answers to the logins that loginTargets has returned.
-func parseSSHState(sec map[string]node.Section, targets []string) sshState {
+// ParseSSHState reads the answers to the logins that LoginTargets has returned.
+func ParseSSHState(sec map[string]node.Section, targets []string) SSHState {
 	// Unchecked: the faults only explain a login that has failed.
 	faults, isKnown := sec["ssh-faults"]
-	s := sshState{isKnown: isKnown, faults: strings.Fields(faults.Unchecked()), ports: parsePorts(sec["ssh-ports"])}
+	s := SSHState{isKnown: isKnown, faults: strings.Fields(faults.Unchecked()), ports: parsePorts(sec["ssh-ports"])}
 	for _, target := range targets {
 		answer, wasTried := sec["login:"+target]
 		output, err := answer.Text()
 		if !wasTried || err == nil && output == "" {
 			continue
 		}
-		var login failedLogin
-		login.node, login.address, _ = strings.Cut(target, "=")
+		var login FailedLogin
+		login.Node, login.address, _ = strings.Cut(target, "=")
 		if login.isNoisy = err == nil; login.isNoisy {
 			login.message, _, _ = strings.Cut(strings.TrimSpace(output), "\n")
 		} else {
 			login.message = cmp.Or(strings.TrimSpace(output), err.Error())
 		}
-		s.failed = append(s.failed, login)
+		s.Failed = append(s.Failed, login)
 	}
 	return s
 }
@@ -110,16 +110,17 @@ type Fault struct {
 	IsWarning bool
 }
 
+// The commands that repair logins.
 const (
-	updateCerts        = "pvecm updatecerts"
+	UpdateCerts        = "pvecm updatecerts"
 	howToAllowRoot     = "In sshd_config, set PermitRootLogin to prohibit-password and PubkeyAuthentication to yes, then reload sshd."
 	rootRefusedMessage = "sshd does not allow root to log in with a key"
 )
 
-// explainLogin finds out why a login from a node has failed. The target's state is empty if it was not reached.
-func explainLogin(from string, login failedLogin, source, target sshState) Fault {
-	f := Fault{Code: problem.CodeLogin, Node: login.node}
-	f.Evidence = []string{fmt.Sprintf("ssh from %s to %s (%s): %s", from, login.node, login.address, login.message)}
+// ExplainLogin finds out why a login from a node has failed. The target's state is empty if it was not reached.
+func ExplainLogin(from string, login FailedLogin, source, target SSHState) Fault {
+	f := Fault{Code: problem.CodeLogin, Node: login.Node}
+	f.Evidence = []string{fmt.Sprintf("ssh from %s to %s (%s): %s", from, login.Node, login.address, login.message)}
 	isHostKey := strings.Contains(login.message, "Host key verification failed")
 	isDenied := strings.Contains(login.message, "Permission denied")
 	dialled := failedPort.FindStringSubmatch(login.message)
@@ -134,14 +135,14 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 	case isHostKey && target.has(noRSAHostKey):
 		f.Message = "the node has no RSA host key (the only type that Proxmox VE uses)"
 		f.Remedy = howto.Step("Generate an RSA host key and store it in /etc/pve")
-		f.Script = "ssh-keygen -A && systemctl restart ssh && " + updateCerts
+		f.Script = "ssh-keygen -A && systemctl restart ssh && " + UpdateCerts
 	case isHostKey && !target.isKnown:
 		f.Message = "the node's SSH host key in /etc/pve is outdated, or another machine is using its address"
-		f.Script = updateCerts
+		f.Script = UpdateCerts
 	case isHostKey && target.has(hostKeyUnlisted):
 		f.Message, f.Remedy = "the node's SSH host key in /etc/pve is outdated or missing",
 			howto.Step("Store the current host key in /etc/pve")
-		f.Script = updateCerts
+		f.Script = UpdateCerts
 	case isHostKey:
 		f.Message = fmt.Sprintf("the SSH host key at %s does not match the key in /etc/pve", login.address)
 		f.Remedy = howto.Step("Check that sshd uses /etc/ssh/ssh_host_rsa_key and that no other machine has this address")
@@ -149,7 +150,7 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 		f.Message, f.Remedy = rootRefusedMessage, howto.Say(howToAllowRoot)
 	case isDenied && source.has(rootKeyUnlisted):
 		f.Node, f.Message, f.Remedy = from, "root's SSH key is not in /etc/pve/priv/authorized_keys", howto.Step("Add the key to that file")
-		f.Script = updateCerts
+		f.Script = UpdateCerts
 	case isDenied && target.has(keysUnlinked):
 		f.Message, f.Remedy, f.Script = keysUnlinkedMessage, howto.Say(howToLinkKeys), linkKeys
 	case isDenied:
@@ -162,7 +163,7 @@ func explainLogin(from string, login failedLogin, source, target sshState) Fault
 		wrongPort := explainWrongPort(from, login.address, dialled[1], target.ports[0])
 		wrongPort.Evidence = f.Evidence
 		if isRefusedByUnread {
-			wrongPort.Unreachable = []string{login.node}
+			wrongPort.Unreachable = []string{login.Node}
 		}
 		return wrongPort
 	case dialled != nil:
@@ -183,17 +184,17 @@ const (
 	keysUnlinkedMessage = "root's authorized_keys is not a symlink to /etc/pve/priv/authorized_keys"
 	howToLinkKeys       = "Restore the symlink; the keys in the current file will then grant access to all nodes."
 	linkKeys            = "cd /root/.ssh && if [ -L authorized_keys ]; then cat authorized_keys >>authorized_keys.org; rm authorized_keys; fi; " +
-		updateCerts
+		UpdateCerts
 )
 
 // whyNoLogin returns why Proxmox VE cannot log in from one node to another, and what helps. It is "" if it can.
 func (inventory Inventory) whyNoLogin(from, to string) string {
 	source, target := cmp.Or(inventory[from], &Host{}).ssh, cmp.Or(inventory[to], &Host{}).ssh
-	i := slices.IndexFunc(source.failed, func(login failedLogin) bool { return node.SameLabel(login.node, to) })
+	i := slices.IndexFunc(source.Failed, func(login FailedLogin) bool { return node.SameLabel(login.Node, to) })
 	if i < 0 {
 		return ""
 	}
-	f := explainLogin(from, source.failed[i], source, target)
+	f := ExplainLogin(from, source.Failed[i], source, target)
 	if f.Script != "" {
 		return fmt.Sprintf("SSH login from %s to %s failed (%s: %s); to fix this, run `%s` on %[3]s", from, to, f.Node, f.Message, f.Script)
 	}

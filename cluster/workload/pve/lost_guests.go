@@ -68,25 +68,25 @@ func (l *LostNodes) PlaceGuests(o RecoveryOptions) []RecoveredGuest {
 	for _, g := range others {
 		fates = append(fates, p.placeLostGuest(g))
 	}
-	slices.SortFunc(fates, func(a, b RecoveredGuest) int { return cmp.Or(cmp.Compare(a.From, b.From), compareGuestIDs(a.ID, b.ID)) })
+	slices.SortFunc(fates, func(a, b RecoveredGuest) int { return cmp.Or(cmp.Compare(a.From, b.From), CompareGuestIDs(a.ID, b.ID)) })
 	return fates
 }
 
 func (p lostPlacement) isManaged(id string) bool {
 	_, isListed := p.rules.resources[id]
-	return p.HA.findGuest(id) >= 0 || isListed && requestedState(p.pve, id) != "ignored"
+	return p.HA.FindGuest(id) >= 0 || isListed && RequestedState(p.pve, id) != "ignored"
 }
 
 // leaveToHA returns the fate of a guest that HA manages. Only HA may move it.
 func (p lostPlacement) leaveToHA(g RunningGuest) RecoveredGuest {
-	requested := requestedState(p.pve, g.ID)
+	requested := RequestedState(p.pve, g.ID)
 	fate := RecoveredGuest{Recovery: risk.Recovery{ID: g.ID, Name: g.Name, From: g.node, Way: risk.ByHA}}
 	online := lists.Filter(p.v.WritableMembers(), func(name string) bool { return !p.HA.IsInMaintenance(name) })
 	choices, rule := p.ChoicesOfHA(g.ID, online)
 
 	if reason := p.whyHAIgnores(g.ID, rule); reason != "" {
 		fate.Way, fate.Reason, fate.StaysDown = risk.NotRecovered, reason, requested == "started"
-		fate.Remedy = howToRecoverWithoutHA(p.pve, g.ID, g.node)
+		fate.Remedy = HowToRecoverWithoutHA(p.pve, g.ID, g.node)
 		return fate
 	}
 	if requested != "started" {
@@ -99,7 +99,7 @@ func (p lostPlacement) leaveToHA(g RunningGuest) RecoveredGuest {
 		return fate.Reason == ""
 	})
 	if len(fit) == 0 {
-		fate.Reason, fate.Remedy, fate.StaysDown = cmp.Or(fate.Reason, "all other nodes are in maintenance mode"), howto.Say(seeHAStatus), true
+		fate.Reason, fate.Remedy, fate.StaysDown = cmp.Or(fate.Reason, "all other nodes are in maintenance mode"), howto.Say(SeeHAStatus), true
 		return fate
 	}
 	p.free[p.roomiest(fit)] -= g.Memory
@@ -110,14 +110,14 @@ func (p lostPlacement) leaveToHA(g RunningGuest) RecoveredGuest {
 // whyHAIgnores returns why HA leaves one of its guests on a lost node, or "". rule is the one that allows no other node, if any.
 func (p lostPlacement) whyHAIgnores(id, rule string) string {
 	hasMaster := slices.ContainsFunc(p.v.WritableMembers(), func(name string) bool { return !p.isStoppedOn(name, CrmUnit) })
-	switch g := p.HA.guest(id); {
+	switch g := p.HA.Guest(id); {
 	case p.HA.Disarm != "":
 		return "the guest is managed by HA, which is disarmed"
 	case !hasMaster:
 		return "the guest is managed by HA, but pve-ha-crm is not running on any member"
 	case g.IsFrozen(), g.State == "error":
 		return "HA does not recover a guest in state " + g.State
-	case requestedState(p.pve, id) == "disabled":
+	case RequestedState(p.pve, id) == "disabled":
 		return "HA does not recover a guest that is disabled"
 	case rule != "":
 		return rule + " does not allow any other node to run the guest"
@@ -301,7 +301,7 @@ func (p lostPlacement) findJobToLostNode(g RunningGuest, target string) replicat
 
 // ConfirmRecoveries corrects the forecast of a finished plan by a member's /etc/pve. Other people may have got in its way.
 func ConfirmRecoveries(planned []risk.Recovery, after *node.PVE) []risk.Recovery {
-	homes := homesOf(after)
+	homes := HomesOf(after)
 	confirmed := slices.Clone(planned)
 	for i, g := range planned {
 		if g.IsMoved() && homes[g.ID] != g.To {
@@ -318,8 +318,8 @@ func HowToRecoverGuests(name string) howto.Remedy {
 	return howto.If("Once "+name+" is powered off, recover its guests on the other nodes", howto.Tool("drain", name, "--offline"))
 }
 
-// howToRecoverWithoutHA is HowToRecoverGuests for a guest that HA manages, but does not recover. The master has a round every ten seconds.
-func howToRecoverWithoutHA(p *node.PVE, id, name string) howto.Remedy {
+// HowToRecoverWithoutHA is HowToRecoverGuests for a guest that HA manages, but does not recover. The master has a round every ten seconds.
+func HowToRecoverWithoutHA(p *node.PVE, id, name string) howto.Remedy {
 	_, number, _ := strings.Cut(id, ":")
 	isPeer := slices.ContainsFunc(p.Peers, func(peer node.PVEPeer) bool { return peer.Name == name })
 	undrain := howto.None
@@ -330,7 +330,7 @@ func howToRecoverWithoutHA(p *node.PVE, id, name string) howto.Remedy {
 		howto.Step("On any member, make HA release the guest", howto.OnAny("ha-manager set "+id+" --state ignored && sleep 25")),
 		HowToRecoverGuests(name),
 		undrain,
-		howto.If("Then return the guest to HA", howto.OnAny("ha-manager set "+id+" --state "+requestedState(p, id))))
+		howto.If("Then return the guest to HA", howto.OnAny("ha-manager set "+id+" --state "+RequestedState(p, id))))
 }
 
 // WarnOfRecovery adds what the admin must know before the guests are recovered. With noOutage, a guest that stays down is refused.

@@ -46,7 +46,7 @@ func TestHowTheGuestsOfALostNodeAreSorted(t *testing.T) {
 		oldReplica = "tank/vm-1-disk-0@__replicate_1-0_100__\n"
 	)
 	job := func(lines string) texts { return texts{"replication.cfg": "local: 1-0\n\t" + lines} }
-	inHA := func(state, more string) texts { return texts{managerStatusFile: fmt.Sprintf(haStatus, state, more)} }
+	inHA := func(state, more string) texts { return texts{ManagerStatusFile: fmt.Sprintf(haStatus, state, more)} }
 	replica := texts{"snapshots": oldReplica + "tank/vm-1-disk-0@__replicate_1-0_700__\ntank/vm-1-disk-1@__replicate_1-0_400__\n"}
 	fromReplica := RecoveryOptions{FromReplica: true}
 
@@ -89,8 +89,8 @@ func TestHowTheGuestsOfALostNodeAreSorted(t *testing.T) {
 		},
 
 		"HA":                     {guest: shared, files: inHA("started", ""), want: "ha  true 0"},
-		"HA has not seen it yet": {guest: shared, files: texts{haResourcesFile: "vm: 1\n"}, want: "ha  true 0"},
-		"HA ignores it":          {guest: shared, files: texts{haResourcesFile: "vm: 1\n\tstate ignored\n"}, want: "shared n1 true 0"},
+		"HA has not seen it yet": {guest: shared, files: texts{HAResourcesFile: "vm: 1\n"}, want: "ha  true 0"},
+		"HA ignores it":          {guest: shared, files: texts{HAResourcesFile: "vm: 1\n\tstate ignored\n"}, want: "shared n1 true 0"},
 		"HA and a local disk":    {guest: onZFS, files: inHA("started", ""), want: "ha  false 0"},
 		"HA has frozen it":       {guest: shared, files: inHA("freeze", ""), want: stays},
 		"HA is disarmed":         {guest: shared, files: inHA("started", `,"disarm":{"mode":"ignore"}`), want: stays},

@@ -45,7 +45,7 @@ type lostAnswer struct {
 // HasGuestsOn reports whether /etc/pve has guests in the directory of a node.
 func HasGuestsOn(v *view.View, name string) bool {
 	member := v.PVEMember()
-	return member != nil && len(guestFiles(member.PVE, name)) > 0
+	return member != nil && len(GuestFiles(member.PVE, name)) > 0
 }
 
 // HasUnmanagedGuestsOn is HasGuestsOn for the guests outside HA.
@@ -54,8 +54,8 @@ func HasUnmanagedGuestsOn(v *view.View, name string) bool {
 	if member == nil {
 		return false
 	}
-	ha := haOf(member.PVE)
-	return slices.ContainsFunc(guestFiles(member.PVE, name), func(file string) bool { return ha.findGuest(guestIDOf(file)) < 0 })
+	ha := HAOf(member.PVE)
+	return slices.ContainsFunc(GuestFiles(member.PVE, name), func(file string) bool { return ha.FindGuest(GuestIDOf(file)) < 0 })
 }
 
 // GuestsMeantToRun returns the guests of an offline node that start at boot, or that HA is to keep running and has not given up.
@@ -67,12 +67,12 @@ func GuestsMeantToRun(v *view.View, name string) []string {
 	}
 
 	var ids []string
-	ha := haOf(member.PVE)
-	for _, file := range guestFiles(member.PVE, name) {
-		id := guestIDOf(file)
+	haState := HAOf(member.PVE)
+	for _, file := range GuestFiles(member.PVE, name) {
+		id := GuestIDOf(file)
 		isMeantToRun := slices.Contains(member.PVE.Onboot[name], file)
-		if state := ha.guest(id).State; state != "" {
-			isMeantToRun = state != "error" && requestedState(member.PVE, id) == "started"
+		if state := haState.Guest(id).State; state != "" {
+			isMeantToRun = state != "error" && RequestedState(member.PVE, id) == "started"
 		}
 		if isMeantToRun {
 			ids = append(ids, id)
@@ -89,9 +89,9 @@ func GuestsThatMayHaveRun(v *view.View, name string) []string {
 	}
 
 	var ids []string
-	ha := haOf(member.PVE)
-	for _, file := range lists.Without(guestFiles(member.PVE, name), slices.Concat(member.PVE.Onboot[name], member.PVE.Templates[name])) {
-		if id := guestIDOf(file); ha.findGuest(id) < 0 {
+	ha := HAOf(member.PVE)
+	for _, file := range lists.Without(GuestFiles(member.PVE, name), slices.Concat(member.PVE.Onboot[name], member.PVE.Templates[name])) {
+		if id := GuestIDOf(file); ha.FindGuest(id) < 0 {
 			ids = append(ids, id)
 		}
 	}
@@ -144,7 +144,7 @@ func parseLostNodes(site *Site, names []string, answers map[string]remote.Sectio
 		l.Nodes = append(l.Nodes, LostNode{
 			Name:      name,
 			Addresses: addressesOfLost(site.v, name, certificate),
-			guests:    stoppedAmong(parseGuestConfigs(r.Text("configurations:"+name, "read the guests of "+name)), nil),
+			guests:    stoppedAmong(ParseGuestConfigs(r.Text("configurations:"+name, "read the guests of "+name)), nil),
 		})
 	}
 	return l, node.WrapError(reader, r.Err())

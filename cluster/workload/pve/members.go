@@ -28,7 +28,7 @@ type Members map[string]*member
 // member is the answer of look_at_member in script/pve_member.sh.
 type member struct {
 	err          error // why the rest is not known
-	ssh          sshState
+	ssh          SSHState
 	skipped      []string          // guests that were not started at boot
 	missing      []string          // paths
 	stopped      []string          // units
@@ -56,7 +56,7 @@ func ExamineMembers(ctx context.Context, v *view.View, nodes map[string]node.Nod
 		return f != nil && f.PVE != nil && f.PVE.Mounted && f.UID == 0
 	})
 	return remote.CollectAll(names, func(name string) *member {
-		targets := loginTargets(v, name)
+		targets := LoginTargets(v, name)
 		args := append([]string{"look_at_member"}, targets...)
 		out, err := remote.Run(ctx, nodes[name], ssh.Command{Script: script.Named("pve-member"), Args: args, Timeout: memberLimit})
 		if err != nil {
@@ -72,7 +72,7 @@ func parseMember(out []byte, targets []string) *member {
 		return &member{err: err}
 	}
 	r := script.NewReader(sec)
-	m := &member{ssh: parseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
+	m := &member{ssh: ParseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
 	m.skipped = strings.Fields(r.Optional("skipped", "list the guests with onboot"))
 	m.missing = strings.Fields(r.Text("missing", "check for missing files"))
 	m.stopped = strings.Fields(r.Text("stopped", "systemctl"))
@@ -131,13 +131,13 @@ func (members Members) hasNeverJoined(source, name string) bool {
 }
 
 // FinishJoin is what pvecm add does last.
-const FinishJoin = updateCerts + " --force && systemctl reload-or-restart pvedaemon pveproxy"
+const FinishJoin = UpdateCerts + " --force && systemctl reload-or-restart pvedaemon pveproxy"
 
 const startSkippedGuests = "pvenode startall && systemctl reset-failed pve-guests"
 
 // ResumeBoot starts the services and guests that a boot without pmxcfs has left out. updatecerts waits until /etc/pve accepts
 // changes, so no guest starts from an outdated copy.
-const ResumeBoot = updateCerts + " && systemctl start pvedaemon pveproxy pvestatd && " +
+const ResumeBoot = UpdateCerts + " && systemctl start pvedaemon pveproxy pvestatd && " +
 	"if systemctl -q is-failed pve-guests; then " + startSkippedGuests + "; fi"
 
 const renewCertificate = "cp --backup=numbered /etc/pve/local/pve-ssl.pem /root/ && " + FinishJoin
@@ -173,7 +173,7 @@ func (members Members) FindFaults(v *view.View) []Fault {
 	}
 	return slices.DeleteFunc(members.addLoginFaults(faults), func(f Fault) bool { // a renamed node's host key is in its former home
 		n := v.ListedNode(f.Node)
-		return f.Script == updateCerts && n != nil && FormerHome(v, n) != ""
+		return f.Script == UpdateCerts && n != nil && FormerHome(v, n) != ""
 	})
 }
 
@@ -194,7 +194,7 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 	}
 	switch {
 	case len(m.missing) > 0:
-		command := updateCerts
+		command := UpdateCerts
 		if slices.ContainsFunc(m.missing, isCertificateFile.MatchString) {
 			command = FinishJoin
 		}
@@ -215,7 +215,7 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 }
 
 func (m *member) findUnconfigured(name string) (faults []Fault) {
-	for _, id := range slices.SortedFunc(maps.Keys(m.unconfigured), compareGuestIDs) {
+	for _, id := range slices.SortedFunc(maps.Keys(m.unconfigured), CompareGuestIDs) {
 		f := Fault{Code: problem.CodeGuests, Node: name}
 		if file := m.unconfigured[id]; file != "" {
 			home := path.Base(path.Dir(path.Dir(file)))
@@ -241,22 +241,22 @@ func (m *member) findUnconfigured(name string) (faults []Fault) {
 func (members Members) addLoginFaults(faults []Fault) []Fault {
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		source := members[name].ssh
-		for _, login := range source.failed {
-			var target sshState
-			if m := members[login.node]; m != nil {
+		for _, login := range source.Failed {
+			var target SSHState
+			if m := members[login.Node]; m != nil {
 				target = m.ssh
 			}
-			f := explainLogin(name, login, source, target)
+			f := ExplainLogin(name, login, source, target)
 			f.Message = fmt.Sprintf("migration and replication will fail because %s", f.Message)
 			i := slices.IndexFunc(faults, func(other Fault) bool {
-				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == updateCerts)
+				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == UpdateCerts)
 			})
 			if i < 0 {
 				faults = append(faults, f)
 			} else {
 				faults[i].Evidence = append(faults[i].Evidence, f.Evidence...)
 				if faults[i].Message == f.Message {
-					faults[i].addScript(f.Script)
+					faults[i].AddScript(f.Script)
 					faults[i].Unreachable = append(faults[i].Unreachable, f.Unreachable...)
 				}
 			}
@@ -280,20 +280,20 @@ func parseInactiveStorage(sec map[string]node.Section) (ids []string, err error)
 // the same, so the faults have no Script for --fix.
 func (members Members) findMissingStorage(v *view.View, name string) (faults []Fault) {
 	n := v.Node(name)
-	for _, e := range parseEntries(n.Facts.PVE.Files[storageFile]) {
-		if !slices.Contains(members[name].inactiveStorage, e.id) {
+	for _, e := range ParseEntries(n.Facts.PVE.Files[StorageFile]) {
+		if !slices.Contains(members[name].inactiveStorage, e.ID) {
 			continue
 		}
 		unlist := howto.If("If no node is meant to have the storage, disable it",
-			view.CommandOnNode(n, ssh.Quote("pvesm", "set", e.id, "--disable", "1")))
+			view.CommandOnNode(n, ssh.Quote("pvesm", "set", e.ID, "--disable", "1")))
 		if others := members.nodesWithStorage(v, e); len(others) > 0 {
 			unlist = howto.If("If the node is not meant to have the storage, restrict it to the nodes that do",
-				view.CommandOnNode(n, ssh.Quote("pvesm", "set", e.id, "--nodes", strings.Join(others, ","))))
+				view.CommandOnNode(n, ssh.Quote("pvesm", "set", e.ID, "--nodes", strings.Join(others, ","))))
 		}
 		faults = append(faults, Fault{
 			Code: problem.CodeUnusable, Node: name, IsWarning: true,
-			Message:  fmt.Sprintf("local storage %s is listed for this node, but does not exist there or cannot be activated", e.id),
-			Evidence: []string{fmt.Sprintf("pvesm status: %s %s inactive", e.id, e.kind)},
+			Message:  fmt.Sprintf("local storage %s is listed for this node, but does not exist there or cannot be activated", e.ID),
+			Evidence: []string{fmt.Sprintf("pvesm status: %s %s inactive", e.ID, e.Kind)},
 			Remedy:   howto.Join(unlist, howto.Or("Otherwise, create or repair the storage on the node")),
 		})
 	}
@@ -301,20 +301,12 @@ func (members Members) findMissingStorage(v *view.View, name string) (faults []F
 }
 
 // nodesWithStorage returns the nodes for which a storage is listed, except those that are known to lack it.
-func (members Members) nodesWithStorage(v *view.View, e entry) []string {
-	listed := splitNodeList(e.text("nodes"))
+func (members Members) nodesWithStorage(v *view.View, e Entry) []string {
+	listed := SplitNodeList(e.Text("nodes"))
 	if len(listed) == 0 {
-		listed = namesWithParked(v)
+		listed = view.NamesWithParked(v)
 	}
 	return lists.Filter(listed, func(name string) bool {
-		return members[name] == nil || !slices.Contains(members[name].inactiveStorage, e.id)
+		return members[name] == nil || !slices.Contains(members[name].inactiveStorage, e.ID)
 	})
-}
-
-func namesWithParked(v *view.View) []string {
-	names := slices.Clone(v.Names())
-	for _, n := range view.ParkedIn(v.Conf) {
-		names = append(names, n.Label())
-	}
-	return lists.SortedSet(names)
 }

@@ -30,13 +30,13 @@ func TestWhatKeepsProxmoxFromUsingAMember(t *testing.T) {
 		t.Errorf("sound: %+v", faults)
 	}
 	for _, c := range []struct{ sample, node, says, script string }{
-		{"new-host-key", "n3", "host key in /etc/pve is outdated", updateCerts},
-		{"new-root-key", "n3", "root's SSH key is not in", updateCerts},
+		{"new-host-key", "n3", "host key in /etc/pve is outdated", UpdateCerts},
+		{"new-root-key", "n3", "root's SSH key is not in", UpdateCerts},
 		{"unlinked-keys", "n3", "is not a symlink", linkKeys},
 		{"root-refused", "n3", "does not allow root to log in", ""},
 		{"noisy-shell", "n3", "prints extra output", ""},
 		{"foreign-certificate", "n3", "not issued by the cluster's CA", renewCertificate},
-		{"missing-directory", "n3", "files that pvecm add normally creates are missing", updateCerts},
+		{"missing-directory", "n3", "files that pvecm add normally creates are missing", UpdateCerts},
 		{"stopped-service", "n3", "without pvestatd", "systemctl start pvestatd"},
 		{"guest-without-configuration", "n2", "vm:100 is running without a configuration", ""},
 	} {
@@ -76,28 +76,28 @@ func TestNoGuestMigratesOverALoginThatFails(t *testing.T) {
 		t.Errorf("with another target: %s", got)
 	}
 	stop.To = []string{"n3"}
-	if got := fates(s.Place(stop, nil).Guests); !strings.Contains(got, "host key") || !strings.Contains(got, updateCerts) {
+	if got := fates(s.Place(stop, nil).Guests); !strings.Contains(got, "host key") || !strings.Contains(got, UpdateCerts) {
 		t.Errorf("with --to n3: %s", got)
 	}
 }
 
 func TestAStoppedDatabaseWithOwnGuestsIsNotStartedInTheCluster(t *testing.T) {
-	cluster := Database{"corosync.conf": "", caFile: "ca", "nodes/n1/lxc/200.conf": "recovered by HA"}
+	cluster := Database{"corosync.conf": "", CAFile: "ca", "nodes/n1/lxc/200.conf": "recovered by HA"}
 	for _, c := range []struct {
 		name  string
 		own   Database
 		first string // "-": the node is not half done
 	}{
-		{"it has only missed changes", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/lxc/200.conf": "old"}, "-"},
-		{"its old guest was removed", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/lxc/202.conf": "old"}, "-"},
-		{"the cluster has used the id of its new guest", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/qemu-server/200.conf": "new"}, "pmxcfs -l"},
-		{"it has a new guest", Database{"corosync.conf": "", caFile: "ca", "nodes/n2/lxc/201.conf": "new"}, "pmxcfs -l"},
-		{"it has no corosync.conf", Database{caFile: "ca"}, "ignore-dependencies"},
+		{"it has only missed changes", Database{"corosync.conf": "", CAFile: "ca", "nodes/n2/lxc/200.conf": "old"}, "-"},
+		{"its old guest was removed", Database{"corosync.conf": "", CAFile: "ca", "nodes/n2/lxc/202.conf": "old"}, "-"},
+		{"the cluster has used the id of its new guest", Database{"corosync.conf": "", CAFile: "ca", "nodes/n2/qemu-server/200.conf": "new"}, "pmxcfs -l"},
+		{"it has a new guest", Database{"corosync.conf": "", CAFile: "ca", "nodes/n2/lxc/201.conf": "new"}, "pmxcfs -l"},
+		{"it has no corosync.conf", Database{CAFile: "ca"}, "ignore-dependencies"},
 	} {
 		v := siteOf(t, nil, nil, nil).v
 		v.Nodes[0].Facts.PVE.Conf.Exists = true
 		v.Nodes[1].Facts.PVE = &node.PVE{}
-		found := FindHalfDone(v, nil, Comparisons{"n2": compareDatabase(replica{files: c.own}, replica{files: cluster}, "n2", []string{"ct:201", "vm:200"})})
+		found := FindHalfDone(v, nil, Comparisons{"n2": compareDatabase(Replica{Files: c.own}, Replica{Files: cluster}, "n2", []string{"ct:201", "vm:200"})})
 		if (len(found) == 0) != (c.first == "-") || len(found) > 0 && !strings.Contains(found[0].FirstScript, c.first) {
 			t.Errorf("%s: %+v", c.name, found)
 		}

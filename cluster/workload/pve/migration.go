@@ -67,20 +67,31 @@ func isMigrationNetwork(text string) bool {
 	return err == nil && p.Bits() >= 8
 }
 
-// datacenter is datacenter.cfg as a list of lines, unchanged.
-type datacenter []string
+// Datacenter is datacenter.cfg as a list of lines, unchanged.
+type Datacenter []string
 
 // ParseDatacenter splits a datacenter.cfg into its lines.
-func ParseDatacenter(text []byte) datacenter { return strings.SplitAfter(string(text), "\n") }
+func ParseDatacenter(text []byte) Datacenter { return strings.SplitAfter(string(text), "\n") }
 
 // setting matches a line that sets a key, and splits it into key, value and the blanks
 // around the value. Proxmox VE ignores all other lines. If several lines set a key, the
 // last one counts (JSONSchema.pm, parse_config).
 var setting = regexp.MustCompile(`^(\s*([^\s#:][^\s:]*):[ \t]*)(.*?)(\s*)$`)
 
-// lastLine returns the index and the value of the line that counts for a key. The index is
+// Values returns the value that counts for each key.
+func (d Datacenter) Values() map[string]string {
+	values := map[string]string{}
+	for _, line := range d {
+		if m := setting.FindStringSubmatch(line); m != nil {
+			values[m[2]] = m[3]
+		}
+	}
+	return values
+}
+
+// LastLine returns the index and the value of the line that counts for a key. The index is
 // -1 if no line sets the key.
-func (d datacenter) lastLine(key string) (int, string) {
+func (d Datacenter) LastLine(key string) (int, string) {
 	for i, line := range slices.Backward(d) {
 		if m := setting.FindStringSubmatch(line); m != nil && m[2] == key {
 			return i, m[3]
@@ -90,11 +101,11 @@ func (d datacenter) lastLine(key string) (int, string) {
 }
 
 // ReadMigration returns the migration that the file sets.
-func (d datacenter) ReadMigration() Migration {
+func (d Datacenter) ReadMigration() Migration {
 	m := Migration{Type: "secure"}
-	_, m.Text = d.lastLine("migration")
-	_, m.Legacy = d.lastLine("migration_unsecure")
-	if isTrue(m.Legacy) {
+	_, m.Text = d.LastLine("migration")
+	_, m.Legacy = d.LastLine("migration_unsecure")
+	if IsTrue(m.Legacy) {
 		m.Type = "insecure"
 	}
 	if m.Text == "" {
@@ -141,10 +152,10 @@ func parseMigration(text string) (typ, network string, err error) {
 // withMigration returns the file with the change s made. If only the legacy key
 // migration_unsecure is set, the new line replaces that one, as it does when Proxmox VE
 // itself writes the file.
-func (d datacenter) withMigration(s MigrationSpec) datacenter {
+func (d Datacenter) withMigration(s MigrationSpec) Datacenter {
 	d = slices.Clone(d)
 	now := d.ReadMigration()
-	i, value := d.lastLine("migration")
+	i, value := d.LastLine("migration")
 	if _, _, err := parseMigration(value); s.Type == "" && err != nil {
 		s.Type = now.Type
 	}
@@ -154,7 +165,7 @@ func (d datacenter) withMigration(s MigrationSpec) datacenter {
 		value = s.Type + text.OrNothing(",network=", cmp.Or(s.Network, now.networkGiven()))
 	}
 	if i < 0 {
-		i, _ = d.lastLine("migration_unsecure")
+		i, _ = d.LastLine("migration_unsecure")
 	}
 	if i >= 0 {
 		m := setting.FindStringSubmatch(d[i])
@@ -169,7 +180,7 @@ func (d datacenter) withMigration(s MigrationSpec) datacenter {
 }
 
 // withLine adds a line, with the same line ending as the others.
-func (d datacenter) withLine(line string) datacenter {
+func (d Datacenter) withLine(line string) Datacenter {
 	end := "\n"
 	if strings.HasSuffix(d[0], "\r\n") {
 		end = "\r\n"
@@ -238,11 +249,11 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 		*ps = append(*ps, unknown...)
 	case write:
 		ps.Add(problem.CodePmxcfs, "", howto.Join(
-			howToCheckPmxcfs(),
+			HowToCheckPmxcfs(),
 			howto.Step("Check that the cluster has quorum", howto.Tool("status"))),
 			"%s is not writable on any node", node.PVEDatacenterPath)
 	case reads == nil:
-		ps.Add(problem.CodePmxcfs, "", howto.Join(howto.Step("Make sure that you are logged in as root"), howToCheckPmxcfs()),
+		ps.Add(problem.CodePmxcfs, "", howto.Join(howto.Step("Make sure that you are logged in as root"), HowToCheckPmxcfs()),
 			"cannot read %s on any node", node.PVEDatacenterPath)
 	}
 	return reads
@@ -381,7 +392,7 @@ func PlanMigration(s MigrationSpec, v *view.View) (*node.Plan, Migration, error)
 	if network, err := netip.ParsePrefix(s.Network); err == nil {
 		s.Network = network.Masked().String()
 	}
-	var is datacenter
+	var is Datacenter
 	now := Migration{Network: s.Network}
 	if f != nil {
 		was := ParseDatacenter(f.PVE.Datacenter)

@@ -25,8 +25,8 @@ func withoutHAGuests(n *view.Node, ids []string) []string {
 	if len(ids) == 0 {
 		return nil
 	}
-	ha := haOf(n.Facts.PVE)
-	return lists.Filter(ids, func(id string) bool { return ha.Err == nil && ha.guest(id).State == "" })
+	ha := HAOf(n.Facts.PVE)
+	return lists.Filter(ids, func(id string) bool { return ha.Err == nil && ha.Guest(id).State == "" })
 }
 
 // DiagnoseMissedStarts reports the guests of GuestsThatMissedTheirStart. Without quorum no guest starts, so they are left out then.

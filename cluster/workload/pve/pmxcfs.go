@@ -43,11 +43,12 @@ func CheckWritable(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if !writable && ps.Err() == nil {
-		ps.Add(problem.CodePmxcfs, "", howToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
+		ps.Add(problem.CodePmxcfs, "", HowToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
 	}
 }
 
-func howToCheckPmxcfs() howto.Remedy {
+// HowToCheckPmxcfs is the remedy for an /etc/pve that does not work.
+func HowToCheckPmxcfs() howto.Remedy {
 	return howto.Step("On each node, check the status of pmxcfs", howto.OnEvery("systemctl status pve-cluster"))
 }
 
@@ -256,8 +257,8 @@ func guestsMovedFrom(f, source *node.Facts) (ids []string) {
 		return nil
 	}
 	for name := range source.PVE.Homes {
-		for _, file := range guestFiles(source.PVE, name) {
-			if id := guestNumber(file); !node.IsHostname(f.Hostname, name) && slices.Contains(f.PVE.Guests, id) {
+		for _, file := range GuestFiles(source.PVE, name) {
+			if id := GuestNumber(file); !node.IsHostname(f.Hostname, name) && slices.Contains(f.PVE.Guests, id) {
 				ids = append(ids, id)
 			}
 		}
@@ -333,7 +334,7 @@ func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFil
 		return []node.Step{joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes)}
 	}
 	first, others := joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs(j, "pmxcfs-others", conf.Hash, false, nodes[1:])
-	return slices.Concat([]node.Step{first}, importSteps(j, nodes[:1]), []node.Step{others})
+	return slices.Concat([]node.Step{first}, ImportSteps(j, nodes[:1]), []node.Step{others})
 }
 
 // HowToLeaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
@@ -373,14 +374,14 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 	var undo []node.Act
 	leave := func(nodes []string, ops ...node.Op) {
 		if len(nodes) > 0 {
-			undo = append(undo, LeaveIfVacantAct(j, nodes, append(stopHAInUseOps(j, nodes), ops...)...))
+			undo = append(undo, LeaveIfVacantAct(j, nodes, append(StopHAInUseOps(j, nodes), ops...)...))
 		}
 	}
 	fresh := lists.Filter(nodes, func(name string) bool { return j.Members == nil || !HasOldDatabase(j, name) })
-	leave(fresh, slices.Concat(transferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transferOps(j, fresh, op.ReturnOwnGuests))...)
+	leave(fresh, slices.Concat(TransferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), TransferOps(j, fresh, op.ReturnOwnGuests))...)
 	leave(lists.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
-	before := append(stopHAInUseOps(j, nodes), transferOps(j, nodes, op.CheckTransfer)...)
-	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, transferOps(j, nodes, op.CheckArrival))...)
+	before := append(StopHAInUseOps(j, nodes), TransferOps(j, nodes, op.CheckTransfer)...)
+	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, TransferOps(j, nodes, op.CheckArrival))...)
 	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 

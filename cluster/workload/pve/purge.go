@@ -53,7 +53,7 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	l := &Leftovers{names: names, keys: rootKeysOf(v)}
 	for _, name := range v.WritableMembers() {
 		if p := v.Node(name).Facts.PVE; l.pve == nil && !slices.Contains(names, name) && p.Homes != nil {
-			l.pve, l.on, l.files, l.ha = p, name, maps.Clone(p.Files), haOf(p)
+			l.pve, l.on, l.files, l.ha = p, name, maps.Clone(p.Files), HAOf(p)
 		}
 	}
 	if l.pve == nil {
@@ -84,7 +84,7 @@ func (l *Leftovers) findOfNode(name string) {
 		switch file {
 		case "priv/known_hosts":
 			l.knownHosts(file, name)
-		case managerStatusFile, crmCommandsFile: // only HA writes them
+		case ManagerStatusFile, CrmCommandsFile: // only HA writes them
 		case node.PVEAuthorizedKeys:
 			if !slices.Contains(l.listed, name) { // otherwise PlanRevocation removes the key
 				l.removeLines(file, name, "root's key in authorized_keys", func(line string) bool { return l.keys.isRevoked(line, name, l.names) })
@@ -190,7 +190,7 @@ func (l *Leftovers) checkHome(name string) {
 		return
 	}
 	for _, file := range guests {
-		if !guestConf.MatchString(path.Base(file)) {
+		if !GuestConf.MatchString(path.Base(file)) {
 			l.noteRemaining(name,
 				howto.Step("On "+l.on+", review the file and then delete it", howto.On(l.on, ssh.Quote("rm", dir+"/"+file))),
 				"%s is not a guest configuration file and will remain in %s", file, dir)
@@ -201,7 +201,7 @@ func (l *Leftovers) checkHome(name string) {
 		}
 	}
 	purge := howto.Tool("delnode", "--purge", name)
-	if len(guestFiles(l.pve, name)) > 0 {
+	if len(GuestFiles(l.pve, name)) > 0 {
 		l.noteRemaining(name, howto.Step("After moving the guests to other nodes, purge the node", purge),
 			"%s cannot be removed while it contains guest configuration files", dir)
 	} else {
@@ -214,53 +214,53 @@ func (l *Leftovers) checkHome(name string) {
 func (l *Leftovers) noteGuest(name, file string) {
 	remedy, inHA := l.howToRecover(name, file)
 	l.noteRemaining(name, remedy, "the configuration of guest %s will remain in /etc/pve/nodes/%s%s",
-		guestNumber(file), name, text.OrNothing("; ", inHA))
+		GuestNumber(file), name, text.OrNothing("; ", inHA))
 }
 
 // howToRecover says how a guest in the directory of a former node gets to a member. That depends on HA, and inHA is
 // a clause about it, or "".
 func (l *Leftovers) howToRecover(name, file string) (remedy howto.Remedy, inHA string) {
-	id, ha := guestIDOf(file), l.ha
+	id, haState := GuestIDOf(file), l.ha
 	takeOver := func(command string) howto.Remedy {
 		return howto.Join(
 			howto.Step(fmt.Sprintf("Make sure that the guest is no longer running on %s, and that its disks are accessible from %s", name, l.on)),
 			howto.Step("Only then, recover the guest by running this command on "+l.on, howto.On(l.on, command)))
 	}
-	command := moveGuestCommand(file, name, l.on)
-	if slices.ContainsFunc(parseEntries(l.files[haResourcesFile]), func(e entry) bool { return e.kind+":"+e.id == id }) {
+	command := MoveGuestCommand(file, name, l.on)
+	if slices.ContainsFunc(ParseEntries(l.files[HAResourcesFile]), func(e Entry) bool { return e.Kind+":"+e.ID == id }) {
 		inHA = "the guest is managed by HA as " + id
 	}
 	switch {
 	case slices.Contains(l.up, name): // drain --offline would refuse
 		remedy = takeOver(command)
-	case inHA != "" && requestedState(l.pve, id) != "ignored":
-		remedy = howToRecoverWithoutHA(l.pve, id, name)
+	case inHA != "" && RequestedState(l.pve, id) != "ignored":
+		remedy = HowToRecoverWithoutHA(l.pve, id, name)
 	default:
 		remedy = HowToRecoverGuests(name)
 	}
-	switch i := ha.findGuest(id); {
+	switch i := haState.FindGuest(id); {
 	case i < 0:
-	case ha.Guests[i].IsFrozen():
-		remedy = takeOver(command + " && " + howToReset(l.pve, id, "ignored"))
+	case haState.Guests[i].IsFrozen():
+		remedy = takeOver(command + " && " + HowToReset(l.pve, id, "ignored"))
 		inHA = fmt.Sprintf("HA will never recover %s because it is frozen", id)
-	case ha.Guests[i].Target != "":
-		remedy = howto.Step(fmt.Sprintf("Wait for HA to move the guest to %s (see ha-manager status)", ha.Guests[i].Target))
-	case ha.Guests[i].isActive() && ha.Disarm == "":
+	case haState.Guests[i].Target != "":
+		remedy = howto.Step(fmt.Sprintf("Wait for HA to move the guest to %s (see ha-manager status)", haState.Guests[i].Target))
+	case haState.Guests[i].IsActive() && haState.Disarm == "":
 		remedy = howto.Step("Wait up to three minutes for HA to recover the guest on another node (see ha-manager status)")
 	}
 	return remedy, inHA
 }
 
-// guestNumber returns the VMID in the path of a guest's configuration.
-func guestNumber(file string) string { return strings.TrimSuffix(path.Base(file), ".conf") }
+// GuestNumber returns the VMID in the path of a guest's configuration.
+func GuestNumber(file string) string { return strings.TrimSuffix(path.Base(file), ".conf") }
 
-// moveGuestCommand returns the command that gives the configuration of a guest to another node.
-func moveGuestCommand(file, from, to string) string {
+// MoveGuestCommand returns the command that gives the configuration of a guest to another node.
+func MoveGuestCommand(file, from, to string) string {
 	return ssh.Quote("mv", "/etc/pve/nodes/"+from+"/"+file, "/etc/pve/nodes/"+to+"/"+path.Dir(file)+"/")
 }
 
-// guestConf matches the file name of a guest's configuration.
-var guestConf = regexp.MustCompile(`^\d+\.conf$`)
+// GuestConf matches the file name of a guest's configuration.
+var GuestConf = regexp.MustCompile(`^\d+\.conf$`)
 
 // nodeLists are the files whose entries may have a list of nodes. set and
 // remove are the commands that change such a list and delete such an entry.
@@ -275,11 +275,11 @@ var nodeLists = map[string]struct{ noun, set, remove string }{
 // its list of nodes cannot be edited safely.
 func (l *Leftovers) removeFromEntries(file, node string) {
 	var text strings.Builder
-	for _, e := range parseEntries(l.files[file]) {
+	for _, e := range ParseEntries(l.files[file]) {
 		switch list, listed := nodeLists[file]; {
 		case listed:
-			at, value := e.value("nodes")
-			if !slices.ContainsFunc(splitNodeList(value), func(item string) bool { return itemNode(item) == node }) {
+			at, value := e.Value("nodes")
+			if !slices.ContainsFunc(SplitNodeList(value), func(item string) bool { return itemNode(item) == node }) {
 				break
 			}
 			rest := slices.DeleteFunc(strings.Split(value, ","), func(item string) bool { return itemNode(item) == node })
@@ -287,20 +287,20 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 			case len(rest) == 0:
 				l.noteRemaining(node,
 					howto.Step(fmt.Sprintf("On %s, remove the %s if it is no longer needed", l.on, list.noun),
-						howto.On(l.on, fmt.Sprintf(list.remove, ssh.Quote(e.kind), ssh.Quote(e.id)))),
-					"%s %s is restricted to this node", list.noun, e.id)
-			case len(splitNodeList(others)) != len(rest):
+						howto.On(l.on, fmt.Sprintf(list.remove, ssh.Quote(e.Kind), ssh.Quote(e.ID)))),
+					"%s %s is restricted to this node", list.noun, e.ID)
+			case len(SplitNodeList(others)) != len(rest):
 				l.noteRemaining(node, howto.Step("Remove the node from /etc/pve/"+file+" manually"),
-					"%s %s still lists this node (nodes %s)", list.noun, e.id, value)
+					"%s %s still lists this node (nodes %s)", list.noun, e.ID, value)
 			default:
-				l.noteRemoval(node, "the node entry in "+list.noun+" "+e.id,
+				l.noteRemoval(node, "the node entry in "+list.noun+" "+e.ID,
 					howto.Step(fmt.Sprintf("On %s, remove the node from the %s", l.on, list.noun),
-						howto.On(l.on, fmt.Sprintf(list.set, ssh.Quote(e.kind), ssh.Quote(e.id), ssh.Quote(others)))),
-					"%s %s still lists this node", list.noun, e.id)
-				e.lines[at] = strings.Replace(e.lines[at], value, others, 1)
+						howto.On(l.on, fmt.Sprintf(list.set, ssh.Quote(e.Kind), ssh.Quote(e.ID), ssh.Quote(others)))),
+					"%s %s still lists this node", list.noun, e.ID)
+				e.Lines[at] = strings.Replace(e.Lines[at], value, others, 1)
 			}
 		case file == "replication.cfg":
-			if e.text("target") != node || isEndedReplication(e) {
+			if e.Text("target") != node || isEndedReplication(e) {
 				break
 			}
 			hasGuest := replicates(e, l.stayingGuests())
@@ -308,21 +308,21 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 			if hasGuest {
 				option = "--keep"
 			}
-			l.noteRemoval(node, "replication job "+e.id,
-				howto.Step("On "+l.on+", delete the replication job", howto.On(l.on, ssh.Quote("pvesr", "delete", e.id, option))),
-				"replication job %s still has this node as its target", e.id)
+			l.noteRemoval(node, "replication job "+e.ID,
+				howto.Step("On "+l.on+", delete the replication job", howto.On(l.on, ssh.Quote("pvesr", "delete", e.ID, option))),
+				"replication job %s still has this node as its target", e.ID)
 			if !hasGuest {
 				continue
 			}
 			e = endedReplication(e)
-			e.lines = append(e.lines, "\n")
+			e.Lines = append(e.Lines, "\n")
 		case file == "jobs.cfg":
-			if _, of := e.value("node"); of == node {
+			if _, of := e.Value("node"); of == node {
 				l.noteRemaining(node, howto.Step("Under Datacenter > Backup, assign the job to another node or remove it"),
-					"job %s is restricted to this node", e.id)
+					"job %s is restricted to this node", e.ID)
 			}
 		}
-		text.WriteString(strings.Join(e.lines, ""))
+		text.WriteString(strings.Join(e.Lines, ""))
 	}
 	l.files[file] = text.String()
 }
@@ -331,7 +331,7 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 func (l *Leftovers) stayingGuests() (files []string) {
 	for home := range l.pve.Homes {
 		if !slices.Contains(l.names, home) {
-			files = append(files, guestFiles(l.pve, home)...)
+			files = append(files, GuestFiles(l.pve, home)...)
 		}
 	}
 	return files
@@ -491,60 +491,61 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 	return steps
 }
 
-// entry is a part of a configuration file of Proxmox VE: `KIND: ID` and the
+// Entry is a part of a configuration file of Proxmox VE: `KIND: ID` and the
 // lines below it, up to an empty one. Lines outside of such a part are an entry
 // without kind and id.
-type entry struct {
-	kind, id string
-	lines    []string // with their line ends
+type Entry struct {
+	Kind, ID string
+	Lines    []string // with their line ends
 }
 
 var entryHead = regexp.MustCompile(`^([^\s:#]+):\s*(\S+)\s*$`)
 
-func parseEntries(text string) []entry {
-	var all []entry
+// ParseEntries splits a file such as storage.cfg. The entries have all lines of the text.
+func ParseEntries(text string) []Entry {
+	var all []Entry
 	open := false
 	for line := range strings.Lines(text) {
 		head := entryHead.FindStringSubmatch(line)
 		switch {
 		case head != nil:
-			all = append(all, entry{kind: head[1], id: head[2]})
+			all = append(all, Entry{Kind: head[1], ID: head[2]})
 			open = true
 		case len(all) == 0 || strings.TrimSpace(line) == "" && !open:
-			all, open = append(all, entry{}), false
+			all, open = append(all, Entry{}), false
 		case strings.TrimSpace(line) == "":
 			open = false // an empty line belongs to the entry that it ends
 		}
 		e := &all[len(all)-1]
-		e.lines = append(e.lines, line)
+		e.Lines = append(e.Lines, line)
 	}
 	return all
 }
 
-// entryKey matches a line of an entry as Proxmox VE reads it
+// EntryKey matches a line of an entry as Proxmox VE reads it
 // (PVE/SectionConfig.pm).
-var entryKey = regexp.MustCompile(`^\s+(\S+)(?:\s+(.*\S))?\s*$`)
+var EntryKey = regexp.MustCompile(`^\s+(\S+)(?:\s+(.*\S))?\s*$`)
 
-// value returns the index of the line that has a key, and the key's value. The
+// Value returns the index of the line that has a key, and the key's value. The
 // value is "" if the key is missing. A key without a value means 1.
-func (e entry) value(key string) (line int, value string) {
-	for i, l := range e.lines {
-		if m := entryKey.FindStringSubmatch(l); m != nil && m[1] == key && e.kind != "" {
+func (e Entry) Value(key string) (line int, value string) {
+	for i, l := range e.Lines {
+		if m := EntryKey.FindStringSubmatch(l); m != nil && m[1] == key && e.Kind != "" {
 			return i, cmp.Or(m[2], "1")
 		}
 	}
 	return 0, ""
 }
 
-// text returns the value of a key, or "".
-func (e entry) text(key string) string {
-	_, value := e.value(key)
+// Text returns the value of a key, or "".
+func (e Entry) Text(key string) string {
+	_, value := e.Value(key)
 	return value
 }
 
-// splitNodeList splits a list of nodes as Proxmox VE does, at commas,
+// SplitNodeList splits a list of nodes as Proxmox VE does, at commas,
 // semicolons and spaces.
-func splitNodeList(list string) []string {
+func SplitNodeList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(",; \t", r) })
 }
 

@@ -95,7 +95,7 @@ func (r *recovery) addGuestUnknown(id string, remedy howto.Remedy, format string
 
 func (r *recovery) addUnknowns() {
 	if r.HA.Err != nil {
-		r.AddUnknown(howto.Say(seeHAStatus), "cannot determine the HA status: %v", r.HA.Err)
+		r.AddUnknown(howto.Say(SeeHAStatus), "cannot determine the HA status: %v", r.HA.Err)
 	}
 	var ps problem.Problems
 	DiagnoseToken(&ps, r.v)
@@ -115,7 +115,7 @@ func (r *recovery) recoverAll(quorate []string) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(guests)) {
-		switch i := r.HA.findGuest(id); {
+		switch i := r.HA.FindGuest(id); {
 		case i < 0:
 			r.addUnmanagedGuest(guests[id], homes[id], quorate)
 		case len(quorate) == 0:
@@ -126,9 +126,9 @@ func (r *recovery) recoverAll(quorate []string) {
 		case r.HA.Disarm != "":
 			r.addStoppedGuest(id, "HA is disarmed", howto.Step("On any cluster node, arm HA", howto.OnAny("ha-manager crm-command arm-ha")))
 		case r.HA.Guests[i].State != "started":
-			r.addStoppedGuest(id, "the guest's HA state is "+r.HA.Guests[i].State, howto.Say(seeHAStatus))
+			r.addStoppedGuest(id, "the guest's HA state is "+r.HA.Guests[i].State, howto.Say(SeeHAStatus))
 		case !guests[id].IsKnown:
-			r.AddUnknown(howto.Say(seeHAStatus), "cannot read the configuration of %s", id)
+			r.AddUnknown(howto.Say(SeeHAStatus), "cannot read the configuration of %s", id)
 		default:
 			recovered = append(recovered, id)
 			r.recoverGuest(guests[id], r.HA.Guests[i].Node)
@@ -150,7 +150,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 			howto.Step("Bring another node back into service (see ha-manager status)"))
 		return
 	case !slices.Contains(r.lost, from):
-		r.addGuestUnknown(g.ID, howto.Say(seeHAStatus), "HA expects %s to be on %s, but the guest is running on another node", g.ID, from)
+		r.addGuestUnknown(g.ID, howto.Say(SeeHAStatus), "HA expects %s to be on %s, but the guest is running on another node", g.ID, from)
 		return
 	case to == "":
 		rule := r.rules.describeRules(g.ID)
@@ -187,7 +187,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 		r.addGuestUnknown(g.ID, howto.Step("Check the mapping under Datacenter > Resource Mappings"),
 			"%s requires a free device from resource mapping %s on %s", g.ID, g.Devices[i].Mapping, to)
 	}
-	if i := slices.IndexFunc(g.Devices, Device.isLeftBehindByHA); i >= 0 {
+	if i := slices.IndexFunc(g.Devices, Device.IsLeftBehindByHA); i >= 0 {
 		r.AddRisk(risk.Risk{
 			Code: problem.CodeGuests, Subject: g.ID, Remedy: howto.Say(howToFreeOfDevice),
 			Message: fmt.Sprintf("%s will lose its local device %s", g.ID, g.Devices[i].Key),
@@ -239,7 +239,7 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason string, remedy
 			return reason, remedy
 		}
 	}
-	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }); i >= 0 {
+	if i := slices.IndexFunc(g.Devices, func(d Device) bool { return d.Mapping == "" && !d.IsLeftBehindByHA() }); i >= 0 {
 		return "the guest uses local device " + g.Devices[i].Key, howto.Say(howToFreeOfDevice)
 	}
 	return "", howto.None
@@ -248,7 +248,7 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason string, remedy
 // neededLocalVolumes returns the local volumes without which a guest does not start. Cloud-init's drive is recreated at each start.
 func (s *Site) neededLocalVolumes(c GuestConfig) []Volume {
 	return lists.Filter(s.LocalVolumes(c), func(v Volume) bool {
-		return !v.InSnapshot && !v.IsUnused && !cloudInitDrive.MatchString(v.Name)
+		return !v.InSnapshot && !v.IsUnused && !CloudInitDrive.MatchString(v.Name)
 	})
 }
 
@@ -326,7 +326,7 @@ func (r *recovery) addOtherFailedJobs(lost []string) {
 			continue
 		}
 		for _, file := range r.v.Node(name).Facts.PVE.Homes[name] {
-			for _, job := range r.jobsOf(guestIDOf(file)) {
+			for _, job := range r.jobsOf(GuestIDOf(file)) {
 				fault := r.findJobFault(job, name)
 				if fault.Message != "" && !slices.ContainsFunc(r.Risks, func(other risk.Risk) bool { return other.Message == fault.Message }) {
 					r.Flaws = append(r.Flaws, fault)

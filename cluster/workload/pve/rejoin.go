@@ -110,7 +110,7 @@ func checkAgainstCluster(
 		case c.overwritesCluster():
 			ps.Add(problem.CodeDiverged, n.Name, remedy,
 				"the node's /etc/pve was modified outside the cluster, and would replace the cluster's because it has more writes%s",
-				text.OrNothing("; the cluster would lose ", problem.AndList(c.clusterChanges.names())))
+				text.OrNothing("; the cluster would lose ", problem.AndList(c.clusterChanges.Names())))
 		case len(c.guestsAtRisk()) > 0:
 			ps.Add(problem.CodeDiverged, n.Name, remedy,
 				"the node would lose the configuration of %s, because the cluster's /etc/pve would replace its own",
@@ -118,8 +118,8 @@ func checkAgainstCluster(
 		case c.leads && c.differs:
 			ps.AddHarm(problem.CodeDiverged, []string{n.Name}, n.Name, remedy,
 				"the node's /etc/pve has later changes than the cluster's, and will replace it on all nodes")
-		case !c.leads && len(c.ownChanges.files) > 0:
-			addLostFiles(&ps, n, "the cluster's", c.ownChanges.files)
+		case !c.leads && len(c.ownChanges.Files) > 0:
+			addLostFiles(&ps, n, "the cluster's", c.ownChanges.Files)
 		}
 	}
 	return ps
@@ -136,25 +136,25 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 	replicas, errs := readReplicas(ctx, meeting, nodes)
 	for _, n := range meeting {
 		if err := errs[n.Name]; err != nil {
-			addUncompared(&ps, n, err, isUnusable(err))
+			addUncompared(&ps, n, err, IsUnusable(err))
 		}
 	}
-	meeting = lists.Filter(meeting, func(n *view.Node) bool { return replicas[n.Name].files.has(confFile) })
+	meeting = lists.Filter(meeting, func(n *view.Node) bool { return replicas[n.Name].Files.Has(ConfFile) })
 	if len(meeting) == 0 {
 		return ps
 	}
 
-	leader := slices.MaxFunc(meeting, func(a, b *view.Node) int { return compareReplicas(replicas[a.Name], replicas[b.Name]) })
+	leader := slices.MaxFunc(meeting, func(a, b *view.Node) int { return CompareReplicas(replicas[a.Name], replicas[b.Name]) })
 	var restored []string
 	for _, n := range meeting {
-		restored = append(restored, replicas[n.Name].possibleDeletions(replicas[leader.Name])...)
-		lost := replicas[n.Name].changesMissingFrom(replicas[leader.Name])
-		if len(lost.guests) > 0 {
+		restored = append(restored, replicas[n.Name].PossibleDeletions(replicas[leader.Name])...)
+		lost := replicas[n.Name].ChangesMissingFrom(replicas[leader.Name])
+		if len(lost.Guests) > 0 {
 			ps.Add(problem.CodeDiverged, n.Name, howToChooseSide(),
 				"/etc/pve was modified separately on this node and on %s, whose copy has more writes; this node would lose %s",
-				leader.Name, problem.AndList(lost.names()))
-		} else if len(lost.files) > 0 {
-			addLostFiles(&ps, n, "that of "+leader.Name, lost.files)
+				leader.Name, problem.AndList(lost.Names()))
+		} else if len(lost.Files) > 0 {
+			addLostFiles(&ps, n, "that of "+leader.Name, lost.Files)
 		}
 	}
 	if len(restored) > 0 && ps.Err() == nil {
@@ -210,17 +210,17 @@ func howToChooseSide() howto.Remedy {
 }
 
 // readReplicas reads the databases of nodes in parallel. Each node is in one of the two results.
-func readReplicas(ctx context.Context, of []*view.Node, nodes map[string]node.Node) (map[string]replica, map[string]error) {
+func readReplicas(ctx context.Context, of []*view.Node, nodes map[string]node.Node) (map[string]Replica, map[string]error) {
 	type answer struct {
-		replica replica
+		replica Replica
 		err     error
 	}
 	answers := remote.CollectAll(view.NamesOf(of), func(name string) answer {
-		r, err := readReplica(ctx, nodes[name])
+		r, err := ReadReplica(ctx, nodes[name])
 		return answer{r, err}
 	})
 
-	replicas, errs := map[string]replica{}, map[string]error{}
+	replicas, errs := map[string]Replica{}, map[string]error{}
 	for _, n := range of {
 		a := answers[n.Name]
 		if a.err != nil {
@@ -228,7 +228,7 @@ func readReplicas(ctx context.Context, of []*view.Node, nodes map[string]node.No
 			continue
 		}
 		if n.Conf != nil {
-			a.replica.setNode(*n.Conf)
+			a.replica.SetNode(*n.Conf)
 		}
 		replicas[n.Name] = a.replica
 	}
@@ -246,7 +246,7 @@ func compareWith(ctx context.Context, source *view.Node, others []*view.Node, no
 			running, err = readRunningGuests(ctx, nodes[n.Name])
 		}
 		if err != nil {
-			all[n.Name] = comparison{err: err, isUnusable: isUnusable(errs[n.Name])}
+			all[n.Name] = comparison{err: err, isUnusable: IsUnusable(errs[n.Name])}
 		} else {
 			all[n.Name] = compareDatabase(replicas[n.Name], replicas[source.Name], n.Facts.Hostname, running)
 		}

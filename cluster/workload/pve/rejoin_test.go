@@ -18,7 +18,7 @@ import (
 // writtenReplica is a database that a test writes to as pmxcfs would. It answers the scripts that read it.
 type writtenReplica struct {
 	node.Node
-	replica
+	Replica
 	err error // of reading it
 }
 
@@ -31,24 +31,24 @@ func clusterOfN1(id node.ID) string {
 
 // partedReplicas returns two copies of a database that has a guest.
 func partedReplicas(guest string) (n1, others *writtenReplica) {
-	others = &writtenReplica{replica: replica{files: Database{}, writes: map[string]write{}}}
-	others.put(1, caFile, "ca")
-	others.put(1, confFile, threeNodes)
+	others = &writtenReplica{Replica: Replica{Files: Database{}, writes: map[string]write{}}}
+	others.put(1, CAFile, "ca")
+	others.put(1, ConfFile, threeNodes)
 	others.put(1, guest, "old")
 	others.beat(2, 1, 2, 3)
-	return &writtenReplica{replica: replica{files: maps.Clone(others.files), writes: maps.Clone(others.writes), last: others.last}}, others
+	return &writtenReplica{Replica: Replica{Files: maps.Clone(others.Files), writes: maps.Clone(others.writes), last: others.last}}, others
 }
 
 func (r *writtenReplica) put(writer node.ID, file, content string) {
 	r.last = write{version: r.last.version + 1, time: r.last.time + 1, writer: writer}
-	r.files[file], r.writes[file] = content, r.last
+	r.Files[file], r.writes[file] = content, r.last
 }
 
 const oldGuest = "nodes/n1/lxc/100.conf"
 
 func (r *writtenReplica) removeOldGuest() {
 	r.last.version++
-	delete(r.files, oldGuest)
+	delete(r.Files, oldGuest)
 	delete(r.writes, oldGuest)
 }
 
@@ -69,7 +69,7 @@ func (r *writtenReplica) RunScript(_ context.Context, c ssh.Command) ([]byte, er
 	}
 	rows := fmt.Appendf(nil, "||%d|%d|%d\n", r.last.version, r.last.time, r.last.writer)
 	for file, w := range r.writes {
-		rows = fmt.Appendf(rows, "%x|%x|%d|%d|%d\n", file, r.files[file], w.version, w.time, w.writer)
+		rows = fmt.Appendf(rows, "%x|%x|%d|%d|%d\n", file, r.Files[file], w.version, w.time, w.writer)
 	}
 	return rows, nil
 }
@@ -125,7 +125,7 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1.beat(9, 1)
 		}, "diverged:n1", fine},
 		{"the node has created a guest under the id of another node", func(n1, others *writtenReplica) {
-			n1.put(0, confFile, clusterOfN1(2))
+			n1.put(0, ConfFile, clusterOfN1(2))
 			n1.put(2, ownGuest, "own")
 			n1.put(2, "nodes/n1/lrm_status", "alone")
 			others.beat(600, 2, 3)
@@ -140,16 +140,16 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1.put(0, oldGuest, "with another disk")
 			others.beat(600, 2, 3)
 		}, refused, refused},
-		{"the node has its own corosync.conf, and more writes", func(n1, _ *writtenReplica) { n1.put(0, confFile, clusterOfN1(1)) }, refused, fine},
+		{"the node has its own corosync.conf, and more writes", func(n1, _ *writtenReplica) { n1.put(0, ConfFile, clusterOfN1(1)) }, refused, fine},
 		{"the node was the last one up", func(n1, _ *writtenReplica) { n1.put(1, ownGuest, "own") }, "diverged:n1", fine},
 		{"the node has changed a setting", func(n1, others *writtenReplica) {
-			n1.put(1, usersFile, "user:alice@pve")
+			n1.put(1, UsersFile, "user:alice@pve")
 			n1.beat(1, 1)
 			others.beat(600, 2, 3)
 		}, "own-settings:n1", "own-settings:n1"},
 		{"the node's database was deleted", func(n1, _ *writtenReplica) {
-			n1.replica = replica{files: Database{}, writes: map[string]write{}}
-			n1.put(0, confFile, threeNodes)
+			n1.Replica = Replica{Files: Database{}, writes: map[string]write{}}
+			n1.put(0, ConfFile, threeNodes)
 		}, fine, fine},
 		{"the node's database cannot be read", func(n1, _ *writtenReplica) { n1.err = errNoSQLite }, "diverged:n1", "diverged:n1"},
 	} {

@@ -27,7 +27,7 @@ func readReleases(ctx context.Context, members *view.View, machines []*node.Fact
 		if err != nil {
 			return 0
 		}
-		return parseRelease(sections)
+		return ParseRelease(sections)
 	})
 	maps.DeleteFunc(all, func(_ string, release int) bool { return release == 0 })
 	return all
@@ -44,7 +44,7 @@ func (r releases) oldest() int {
 // checkMix warns of machines that join nodes of another release. storage is the cluster's storage.cfg after the join.
 func (r releases) checkMix(ps *problem.Problems, joining []*node.Facts, storage string) {
 	const chains = "snapshot-as-volume-chain" // since release 9; without it, the existing snapshots are not found
-	hasChains := slices.ContainsFunc(parseEntries(storage), func(e entry) bool { return storageOptions(e)[chains] == "1" })
+	hasChains := slices.ContainsFunc(ParseEntries(storage), func(e Entry) bool { return StorageOptions(e)[chains] == "1" })
 	remedy := howto.Step("Upgrade the older side first")
 
 	cluster := maps.Clone(r)
@@ -70,9 +70,9 @@ func (r releases) checkMix(ps *problem.Problems, joining []*node.Facts, storage 
 	}
 }
 
-// parseRelease reads the major release from the answer of look_at_vzdump. It returns 0 if that is not known.
-func parseRelease(sections map[string]node.Section) int {
+// ParseRelease reads the major release from the answer of look_at_vzdump. It returns 0 if that is not known.
+func ParseRelease(sections map[string]node.Section) int {
 	// Unchecked: without the release, every option counts that some release knows.
 	major, _, _ := strings.Cut(sections["release"].Unchecked(), ".")
-	return parseCount(major)
+	return ParseCount(major)
 }

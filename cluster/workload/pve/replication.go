@@ -41,18 +41,18 @@ var jobID = regexp.MustCompile(`^(\d+)-\d+$`)
 
 func parseReplication(p *node.PVE) replication {
 	r := replication{map[string][]replicationJob{}, map[string]string{}}
-	for _, e := range parseEntries(p.Files["replication.cfg"]) {
-		if m := jobID.FindStringSubmatch(e.id); m != nil {
+	for _, e := range ParseEntries(p.Files["replication.cfg"]) {
+		if m := jobID.FindStringSubmatch(e.ID); m != nil {
 			r.jobs[m[1]] = append(r.jobs[m[1]], replicationJob{
-				id: e.id, guestNumber: m[1], source: e.text("source"), target: e.text("target"), isDisabled: isTrue(e.text("disable")),
-				isBeingRemoved: e.text("remove_job") != "", unread: replicationSettings.unread("replication job "+e.id, e.options()),
-				longestPause: longestPause(e.text("schedule")),
+				id: e.ID, guestNumber: m[1], source: e.Text("source"), target: e.Text("target"), isDisabled: IsTrue(e.Text("disable")),
+				isBeingRemoved: e.Text("remove_job") != "", unread: replicationSettings.unread("replication job "+e.ID, e.Options()),
+				longestPause: longestPause(e.Text("schedule")),
 			})
 		}
 	}
-	for _, e := range parseEntries(p.Files["storage.cfg"]) {
-		if e.kind == "zfspool" {
-			r.pools[e.id] = e.text("pool")
+	for _, e := range ParseEntries(p.Files["storage.cfg"]) {
+		if e.Kind == "zfspool" {
+			r.pools[e.ID] = e.Text("pool")
 		}
 	}
 	return r
@@ -219,7 +219,7 @@ func (s *Site) whyNoReplica(id string, v Volume, name string) (reason string, re
 			howto.Step("Move the guest's disks to shared storage, or set up replication for them")
 	}
 	if there := s.replicationOn(name); there.datasetsErr == nil && !there.datasets[s.datasetOf(v)] {
-		return fmt.Sprintf("the replica of %s is missing on %s", v.Name, name), s.howToRunJob(job, s.HA.guest(id).Node)
+		return fmt.Sprintf("the replica of %s is missing on %s", v.Name, name), s.howToRunJob(job, s.HA.Guest(id).Node)
 	}
 	return "", howto.None
 }

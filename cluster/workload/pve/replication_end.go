@@ -12,21 +12,21 @@ import (
 //
 // A job must not simply be deleted. Its last snapshot would stay on the guest's disks, and ZFS rolls back only to the newest
 // snapshot (pve-guest-common 6.0.2: replicate in Replication.pm, and snapshot_rollback in AbstractConfig.pm).
-func endedReplication(job entry) entry { return job.withValue("remove_job", "local") }
+func endedReplication(job Entry) Entry { return job.WithValue("remove_job", "local") }
 
-func isEndedReplication(job entry) bool { return job.text("remove_job") == "local" }
+func isEndedReplication(job Entry) bool { return job.Text("remove_job") == "local" }
 
 // replicates reports whether a replication job belongs to one of the guests with these files.
-func replicates(job entry, guests []string) bool {
-	number, _, _ := strings.Cut(job.id, "-")
-	return slices.ContainsFunc(guests, func(file string) bool { return guestNumber(file) == number })
+func replicates(job Entry, guests []string) bool {
+	number, _, _ := strings.Cut(job.ID, "-")
+	return slices.ContainsFunc(guests, func(file string) bool { return GuestNumber(file) == number })
 }
 
 // withoutEndedReplication returns replication.cfg without the jobs that are about to disappear.
 func withoutEndedReplication(text string) (rest string) {
-	for _, job := range parseEntries(text) {
+	for _, job := range ParseEntries(text) {
 		if !isEndedReplication(job) {
-			rest += strings.Join(job.lines, "")
+			rest += strings.Join(job.Lines, "")
 		}
 	}
 	return rest
@@ -39,9 +39,9 @@ func (s Sides) EndReplicationSteps(p *node.Plan) []node.Step {
 	setAside := s.setAsideAct(false).Nodes
 	for _, own := range s.sides {
 		var items op.Transfer
-		for _, job := range parseEntries(own.on.Facts.PVE.Files[replicationFile]) {
+		for _, job := range ParseEntries(own.on.Facts.PVE.Files[ReplicationFile]) {
 			if replicates(job, own.guestsIn(own.homes...)) {
-				items = append(items, newEntryItem(replicationFile, endedReplication(job)))
+				items = append(items, NewEntryItem(ReplicationFile, endedReplication(job)))
 			}
 		}
 		if len(items) > 0 && slices.Contains(setAside, own.on.Name) {

@@ -30,7 +30,7 @@ func TestHAMustNotReturnAGuestToANodeWithoutItsReplica(t *testing.T) {
 	const away = `{"node_status":{"n1":"maintenance"},"service_status":{"vm:1":{"node":"n2","state":"started","maintenance_node":"n1"}}}`
 	for job, want := range map[string]int{"target n1": 0, "target n3": 1, "target n3\n\tdisable 1": 0} {
 		var ps problem.Problems
-		CheckReturnsOfHA(&ps, siteOf(t, texts{managerStatusFile: away, "replication.cfg": "local: 1-0\n\t" + job}, nil, nil, nil).v, []string{"n1"}, nil)
+		CheckReturnsOfHA(&ps, siteOf(t, texts{ManagerStatusFile: away, "replication.cfg": "local: 1-0\n\t" + job}, nil, nil, nil).v, []string{"n1"}, nil)
 		if len(ps) != want {
 			t.Errorf("%q: got %v", job, ps)
 		}
@@ -41,8 +41,8 @@ func TestAPriorityAlsoDrawsAGuestBack(t *testing.T) {
 	for nodes, want := range map[string]int{"n1:2,n2": 1, "n1,n2": 0} {
 		var ps problem.Problems
 		CheckReturnsOfHA(&ps, siteOf(t, texts{
-			managerStatusFile: strings.Replace(twoHAGuests, "online", "maintenance", 1), "replication.cfg": "local: 2-0\n\ttarget n3",
-			haRulesFile: "node-affinity: a\n\tresources vm:2\n\tnodes " + nodes,
+			ManagerStatusFile: strings.Replace(twoHAGuests, "online", "maintenance", 1), "replication.cfg": "local: 2-0\n\ttarget n3",
+			HARulesFile: "node-affinity: a\n\tresources vm:2\n\tnodes " + nodes,
 		}, nil, nil, nil).v, []string{"n1"}, nil)
 		if len(ps) != want {
 			t.Errorf("%s: got %v", nodes, ps)
@@ -69,10 +69,10 @@ func TestAJobThatFailsShowsInAFailureAndInADrain(t *testing.T) {
 	}
 	sound, failed, _ := strings.Cut(string(recorded), "\n")
 	files := texts{
-		haGroupsFile: "group: pair\n\tnodes n1,n3\n", haResourcesFile: "vm: 100\n\tgroup pair\n",
+		HAGroupsFile: "group: pair\n\tnodes n1,n3\n", HAResourcesFile: "vm: 100\n\tgroup pair\n",
 		"replication.cfg": "local: 100-0\n\ttarget n3\n",
 	}
-	files[managerStatusFile] = strings.Replace(twoHAGuests, "vm:1", "vm:100", 1)
+	files[ManagerStatusFile] = strings.Replace(twoHAGuests, "vm:1", "vm:100", 1)
 	for state, want := range map[string]string{
 		sound: "[]", failed: "[replication job 100-0 to n3 is failing (the replica is 6 min old): a command failed: exit code 255]",
 	} {
@@ -111,8 +111,8 @@ func TestReplicationOfRealZFSThroughADrainAndAFailover(t *testing.T) {
 	} {
 		sample := samples[name]
 		files := texts{
-			haGroupsFile: "group: pair\n\tnodes n1,n3\n\trestricted 1\n", haResourcesFile: "vm: 100\n\tgroup pair\n",
-			managerStatusFile: strings.Replace(twoHAGuests, `"vm:1":{"node":"n1"`, `"vm:100":{"node":"`+c.on+`"`, 1),
+			HAGroupsFile: "group: pair\n\tnodes n1,n3\n\trestricted 1\n", HAResourcesFile: "vm: 100\n\tgroup pair\n",
+			ManagerStatusFile: strings.Replace(twoHAGuests, `"vm:1":{"node":"n1"`, `"vm:100":{"node":"`+c.on+`"`, 1),
 			"replication.cfg": sample["replication.cfg"],
 		}
 		const datasets = "tank\ntank/vm-100-disk-0"

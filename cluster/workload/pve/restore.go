@@ -20,7 +20,6 @@ import (
 var (
 	// staleFile matches what belongs to the old machines or to the moment of the backup. Proxmox VE makes it again.
 	staleFile = regexp.MustCompile(`^(corosync\.conf|priv/lock/.+|ha/(manager_status|crm_commands)|nodes/[^/]+/(lrm_status|pve-ssl\.pem))$`)
-	savedConf = regexp.MustCompile(`^nodes/([\w.-]+)/(qemu-server|lxc)/(\d+)\.conf$`)
 	onBoot    = regexp.MustCompile(`(?m)^onboot:[ \t]*(?i:1|on|yes|true)[ \t]*$`)
 	// staleLock matches the lock of a task that ran during the backup. It would keep the guest from starting.
 	staleLock  = regexp.MustCompile(`(?m)^lock:[ \t]*(backup|migrate)[ \t]*\n`)
@@ -38,7 +37,7 @@ func CheckRestore(ps *problem.Problems, a *backupfile.Archive, machines []*node.
 		case !isPVE && f.PVE != nil:
 			ps.Add(problem.CodeLayout, f.Node, howto.Step("Use a machine without Proxmox VE"),
 				"Proxmox VE is installed, but the backup is not from a Proxmox VE cluster")
-		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(guestFiles(f.PVE, h)) > 0 }):
+		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(GuestFiles(f.PVE, h)) > 0 }):
 			ps.Add(problem.CodeGuests, f.Node, howto.Step("Back up the guests with vzdump and remove them, or use another machine"),
 				"the configuration of the node's guests would be lost, because the backup replaces /etc/pve")
 		}
@@ -105,7 +104,7 @@ const restoreDisksFirst = "First restore the guests' disks."
 func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.Facts) {
 	held := map[string]map[string][]string{} // the ids by node and directory
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		match := savedConf.FindStringSubmatch(name)
+		match := SavedConf.FindStringSubmatch(name)
 		if match == nil {
 			continue
 		}
@@ -147,15 +146,15 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 
 // holdHA renames HA's list of guests. Without one, HA stays idle: it starts and moves nothing, and arms no watchdog.
 func holdHA(ps *problem.Problems, files map[string][]byte) {
-	const held = haResourcesFile + ".restored"
-	if len(parseEntries(string(files[haResourcesFile]))) == 0 {
+	const held = HAResourcesFile + ".restored"
+	if len(ParseEntries(string(files[HAResourcesFile]))) == 0 {
 		return
 	}
-	files[held] = files[haResourcesFile]
-	delete(files, haResourcesFile)
+	files[held] = files[HAResourcesFile]
+	delete(files, HAResourcesFile)
 	ps.Warn(problem.CodeAfterRestore, "",
 		howto.Join(
 			howto.Say(restoreDisksFirst),
-			howto.Step("Then re-enable HA from any cluster node", howto.OnAny("mv /etc/pve/"+held+" /etc/pve/"+haResourcesFile))),
+			howto.Step("Then re-enable HA from any cluster node", howto.OnAny("mv /etc/pve/"+held+" /etc/pve/"+HAResourcesFile))),
 		"HA will not start any guests, because its resource list will be renamed to %s", held)
 }

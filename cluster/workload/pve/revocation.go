@@ -97,7 +97,7 @@ func (keys rootKeys) candidatesFor(v *view.View, from *node.PVE, name string) (c
 		if keys.admits(line, name) {
 			return nil
 		}
-		isOfNode := slices.ContainsFunc(namesWithParked(v), func(other string) bool { return keys.admits(line, other) })
+		isOfNode := slices.ContainsFunc(view.NamesWithParked(v), func(other string) bool { return keys.admits(line, other) })
 		if _, host := parseAuthorizedKey(line); host != "" && !isOfNode {
 			comments = append(comments, "root@"+host)
 		}
@@ -160,7 +160,7 @@ func (s Sides) RevocationSteps(p *node.Plan) []node.Step {
 	keys, act := rootKeysOf(s.v), node.Act{Soft: true}
 	var clones []string
 	for _, own := range s.sides {
-		from, others := own.on.Facts.PVE, lists.Without(namesWithParked(s.v), []string{own.on.Name})
+		from, others := own.on.Facts.PVE, lists.Without(view.NamesWithParked(s.v), []string{own.on.Name})
 		for _, o := range keys.revocation(p, from, others) {
 			act.Nodes, act.Ops = append(act.Nodes, own.on.Name), append(act.Ops, o.On(own.on.Name))
 		}
@@ -202,19 +202,20 @@ func (s Sides) SecretsSteps() []node.Step {
 	}}
 }
 
-// comesFrom reports whether a machine's database has the cluster's certificate authority, or had it until the machine left.
-func (db Database) comesFrom(cluster Database) bool {
-	return cluster[caFile] != "" && db[caFile] == cluster[caFile] || db.hasLeft(cluster)
+// ComesFrom reports whether a machine's database has the cluster's certificate authority, or had it until the machine left.
+func (db Database) ComesFrom(cluster Database) bool {
+	return cluster[CAFile] != "" && db[CAFile] == cluster[CAFile] || db.HasLeft(cluster)
 }
 
-func (db Database) hasLeft(cluster Database) bool {
-	return node.ParseDigests(db[op.DepartureFile])[caFile] == node.Hash([]byte(cluster[caFile]))
+// HasLeft reports whether the database has the note that clusterctl leaves on a node which departs from this cluster.
+func (db Database) HasLeft(cluster Database) bool {
+	return node.ParseDigests(db[op.DepartureFile])[CAFile] == node.Hash([]byte(cluster[CAFile]))
 }
 
 // withoutEditsOfDeparture drops the settings that differ from the cluster's only because the machine has left it, such as
 // shared storage that was disabled. Nobody has changed their files on the machine since.
 func (db Database) withoutEditsOfDeparture(missing Settings, cluster Database) Settings {
-	if !db.hasLeft(cluster) {
+	if !db.HasLeft(cluster) {
 		return missing
 	}
 	digests := node.ParseDigests(db[op.DepartureFile])

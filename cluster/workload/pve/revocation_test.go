@@ -10,20 +10,20 @@ import (
 
 func TestAFormerMemberLosesOnlyWhatWasChangedAfterItLeft(t *testing.T) {
 	const shared, disabled = "nfs: vms\n\tserver nas\n", "nfs: vms\n\tdisable\n\tserver nas\n"
-	cluster := Database{caFile: "of the cluster", storageFile: shared}
+	cluster := Database{CAFile: "of the cluster", StorageFile: shared}
 	former := Database{
-		caFile: "its own", storageFile: disabled, "priv/clusterctl/vm:100": "a receipt",
-		op.DepartureFile: node.Hash([]byte(cluster[caFile])) + "  " + caFile + "\n" + node.Hash([]byte(disabled)) + "  " + storageFile + "\n",
+		CAFile: "its own", StorageFile: disabled, "priv/clusterctl/vm:100": "a receipt",
+		op.DepartureFile: node.Hash([]byte(cluster[CAFile])) + "  " + CAFile + "\n" + node.Hash([]byte(disabled)) + "  " + StorageFile + "\n",
 	}
 	if lost := former.MissingFrom(cluster, "n3"); len(lost) > 0 {
 		t.Errorf("in its former cluster, it loses %s", lost)
 	}
-	if lost := former.MissingFrom(Database{caFile: "of another", storageFile: shared}, "n3"); len(lost) != 1 {
+	if lost := former.MissingFrom(Database{CAFile: "of another", StorageFile: shared}, "n3"); len(lost) != 1 {
 		t.Errorf("in another cluster, it loses %q", lost)
 	}
 
 	edited := maps.Clone(former)
-	edited[storageFile] = "nfs: vms\n\tserver other\n"
+	edited[StorageFile] = "nfs: vms\n\tserver other\n"
 	if lost := edited.MissingFrom(cluster, "n3"); len(lost) != 1 {
 		t.Errorf("after an edit, it loses %q", lost)
 	}

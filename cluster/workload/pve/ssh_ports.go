@@ -46,8 +46,8 @@ func explainWrongPort(from, address, dialled, listening string) Fault {
 	return f
 }
 
-// addScript makes a fault's script also do what another one does.
-func (f *Fault) addScript(other string) {
+// AddScript makes a fault's script also do what another one does.
+func (f *Fault) AddScript(other string) {
 	if f.Script != "" && !strings.Contains(f.Script, other) {
 		f.Script += " && " + other
 	}
@@ -105,7 +105,7 @@ func WarnOfSSHPorts(ctx context.Context, ps *problem.Problems, members *view.Vie
 				if f := explainWrongPort(all[i].Node, address, port[0], s.ports[0]); faults[f.Message] == nil {
 					faults[f.Message] = &f
 				} else {
-					faults[f.Message].addScript(f.Script)
+					faults[f.Message].AddScript(f.Script)
 				}
 			}
 		}

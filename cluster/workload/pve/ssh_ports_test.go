@@ -80,14 +80,14 @@ func TestAJoinWarnsOfTheWrongSSHPort(t *testing.T) {
 }
 
 func TestAFailedLoginIsExplainedByThePort(t *testing.T) {
-	refused := func(name, address string) failedLogin {
-		return failedLogin{loginTarget: loginTarget{name, address}, message: "ssh: connect to host " + address + " port 22: Connection refused"}
+	refused := func(name, address string) FailedLogin {
+		return FailedLogin{loginTarget: loginTarget{name, address}, message: "ssh: connect to host " + address + " port 22: Connection refused"}
 	}
 	members := Members{
-		"n1": {ssh: sshState{failed: []failedLogin{refused("n2", "10.0.0.2"), refused("n3", "10.0.0.3"), refused("n4", "10.0.0.4")}}},
-		"n2": {ssh: sshState{ports: []string{"2222"}}},
-		"n3": {ssh: sshState{ports: []string{"2222"}}},
-		"n4": {ssh: sshState{ports: []string{"22"}}},
+		"n1": {ssh: SSHState{Failed: []FailedLogin{refused("n2", "10.0.0.2"), refused("n3", "10.0.0.3"), refused("n4", "10.0.0.4")}}},
+		"n2": {ssh: SSHState{ports: []string{"2222"}}},
+		"n3": {ssh: SSHState{ports: []string{"2222"}}},
+		"n4": {ssh: SSHState{ports: []string{"22"}}},
 	}
 	faults := members.addLoginFaults(nil)
 	if len(faults) != 2 || faults[0].Node != "n1" || faults[0].Script != portLine("10.0.0.2")+" && "+portLine("10.0.0.3") ||

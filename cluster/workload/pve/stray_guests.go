@@ -18,9 +18,9 @@ import (
 // A guest belongs to the node in whose directory its configuration is. After a change of the host name, or the removal of
 // a node, a directory may belong to no machine. qm list does not show its guests, but their disks are still there.
 
-// guestFiles returns the configurations of guests in the directory of a node.
-func guestFiles(p *node.PVE, name string) []string {
-	return lists.Filter(p.Homes[name], func(file string) bool { return guestConf.MatchString(path.Base(file)) })
+// GuestFiles returns the configurations of guests in the directory of a node.
+func GuestFiles(p *node.PVE, name string) []string {
+	return lists.Filter(p.Homes[name], func(file string) bool { return GuestConf.MatchString(path.Base(file)) })
 }
 
 // checkNoStrayGuests refuses a joining node that has guests in another directory than its own, as pvecm add does.
@@ -31,9 +31,9 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 			continue
 		}
 		var ids []string
-		for _, file := range guestFiles(f.PVE, name) {
+		for _, file := range GuestFiles(f.PVE, name) {
 			if !isCopyFrom(source, f, name, file) {
-				ids = append(ids, guestNumber(file))
+				ids = append(ids, GuestNumber(file))
 			}
 		}
 		if len(ids) > 0 {
@@ -84,19 +84,19 @@ func FindStrayGuests(v *view.View) problem.Problems {
 		if isOwned || nodeOnceCalled(v, l.pve, name) != "" { // FindFormerNames reports the second case
 			continue
 		}
-		for _, file := range guestFiles(l.pve, name) {
+		for _, file := range GuestFiles(l.pve, name) {
 			remedy, inHA := l.howToRecover(name, file)
 			if inHA == "" {
 				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
 				renamed := howto.OrIf("If "+name+" is a former host name of "+l.on+", move the configuration to its directory",
-					view.CommandOnNode(v.Node(l.on), moveGuestCommand(file, name, l.on)))
+					view.CommandOnNode(v.Node(l.on), MoveGuestCommand(file, name, l.on)))
 				remedy = howto.Join(remedy, renamed, howto.OrIf(
 					"If the guest will stay on the removed node, move its configuration out of /etc/pve instead",
 					view.CommandOnNode(v.Node(l.on), aside)))
 			}
 			ps.Warn(problem.CodeLeftover, "", remedy,
 				"guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
-				guestNumber(file), name, text.OrNothing("; ", inHA))
+				GuestNumber(file), name, text.OrNothing("; ", inHA))
 		}
 	}
 	return ps
@@ -104,8 +104,8 @@ func FindStrayGuests(v *view.View) problem.Problems {
 
 // isStranded reports whether a guest stays on a node that answers, and so could be moved before the node leaves.
 func (l *Leftovers) isStranded(name, file string) bool {
-	i := l.ha.findGuest(guestIDOf(file))
-	return slices.Contains(l.listed, name) && slices.Contains(l.up, name) && (i < 0 || !l.ha.Guests[i].isActive())
+	i := l.ha.FindGuest(GuestIDOf(file))
+	return slices.Contains(l.listed, name) && slices.Contains(l.up, name) && (i < 0 || !l.ha.Guests[i].IsActive())
 }
 
 // WarnOfStranded marks the guests that no member could reach once the nodes have left as a harm. It is silent about a dead
@@ -113,13 +113,13 @@ func (l *Leftovers) isStranded(name, file string) bool {
 func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
 	for _, name := range lists.Filter(l.names, func(name string) bool { return slices.Contains(l.up, name) }) {
 		var ids []string
-		for _, file := range guestFiles(l.pve, name) {
+		for _, file := range GuestFiles(l.pve, name) {
 			if l.isStranded(name, file) {
-				ids = append(ids, guestIDOf(file))
+				ids = append(ids, GuestIDOf(file))
 			}
 		}
 		if len(ids) > 0 {
-			slices.SortFunc(ids, compareGuestIDs)
+			slices.SortFunc(ids, CompareGuestIDs)
 			ps.AddHarm(problem.CodeGuests, ids, name, l.howToVacate(v, name, ids),
 				"the cluster will no longer be able to start, stop or migrate the guests left on this node: %s", problem.AndList(ids))
 		}
@@ -133,7 +133,7 @@ func (l *Leftovers) howToVacate(v *view.View, name string, ids []string) howto.R
 		commands = append(commands, howto.Tool("start", name))
 	}
 	for _, id := range ids {
-		if l.ha.findGuest(id) >= 0 { // drain leaves the stopped guests of HA alone
+		if l.ha.FindGuest(id) >= 0 { // drain leaves the stopped guests of HA alone
 			commands = append(commands, view.CommandOnNode(v.Node(l.on), ssh.Quote("ha-manager", "migrate", id, l.on)))
 		}
 	}

@@ -63,7 +63,7 @@ func outlastsWatchdog(t view.Timeouts) bool { return t.Nodes > 1 && t.Failover()
 // cannot be read, it may.
 func UsesHA(f *node.Facts) bool {
 	p := f.PVE
-	return p != nil && (p.Watchdog || !p.Mounted || len(parseEntries(p.Files[haResourcesFile])) > 0)
+	return p != nil && (p.Watchdog || !p.Mounted || len(ParseEntries(p.Files[HAResourcesFile])) > 0)
 }
 
 func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, remedy howto.Remedy) {

@@ -49,11 +49,11 @@ type transfer struct {
 	source  Database // the machine's, when it is about to be replaced
 	own     Database // the same, with the new guest ids also in jobs and permissions
 	cluster Database // with what this machine and earlier ones bring
-	guests  []guestFile
+	guests  []GuestFile
 
 	idChanges []op.IDChange
 	items     op.Transfer
-	resources []entry  // what HA gets once the machine has joined
+	resources []Entry  // what HA gets once the machine has joined
 	storages  []string // those that were looked at
 	added     []string // what the cluster gets besides the guests
 	changed   []string // what is done to the cluster's own entries
@@ -87,14 +87,14 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 
 	m.oldHomes = m.allHomes
 	for _, f := range joining {
-		m.oldHomes = lists.Without(m.oldHomes, []string{homeOf(f.Hostname)})
+		m.oldHomes = lists.Without(m.oldHomes, []string{HomeOf(f.Hostname)})
 	}
 
 	cluster := maps.Clone(d.cluster)
 	var transfers []*transfer
 	for _, f := range joining {
 		t := &transfer{
-			merger: m, ps: ps, machine: f, home: homeOf(f.Hostname), data: d.data[f.Node],
+			merger: m, ps: ps, machine: f, home: HomeOf(f.Hostname), data: d.data[f.Node],
 			source: maps.Clone(d.own[f.Node]), own: maps.Clone(d.own[f.Node]), cluster: cluster,
 		}
 		switch {
@@ -114,15 +114,15 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 	for _, t := range transfers {
 		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
 	}
-	d.releases.checkMix(ps, joining, cluster[storageFile])
+	d.releases.checkMix(ps, joining, cluster[StorageFile])
 	if ps.Err() == nil {
 		m.ids.checkAllApplied(ps)
 		m.warnOfHarm(ps, d.cluster, cluster)
 	}
 }
 
-// homeOf returns the name by which Proxmox VE knows a machine.
-func homeOf(hostname string) string {
+// HomeOf returns the name by which Proxmox VE knows a machine.
+func HomeOf(hostname string) string {
 	home, _, _ := strings.Cut(hostname, ".")
 	return home
 }
@@ -130,11 +130,11 @@ func homeOf(hostname string) string {
 func homesAfter(j *view.Joining) []string {
 	var homes []string
 	for _, f := range j.Facts {
-		homes = append(homes, homeOf(f.Hostname))
+		homes = append(homes, HomeOf(f.Hostname))
 	}
 	if j.Members != nil {
-		for _, name := range namesWithParked(j.Members) {
-			homes = append(homes, homeOf(name))
+		for _, name := range view.NamesWithParked(j.Members) {
+			homes = append(homes, HomeOf(name))
 		}
 	}
 	return lists.SortedSet(homes)
@@ -174,12 +174,12 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 
 // plan returns the transfer of --keep-guests, unless the machine has nothing to bring.
 func (t *transfer) plan() []view.Transfer {
-	for _, g := range t.own.guests() {
-		if g.home == t.home {
+	for _, g := range t.own.Guests() {
+		if g.Home == t.home {
 			t.guests = append(t.guests, g)
 		}
 	}
-	slices.SortFunc(t.guests, func(a, b guestFile) int { return compareGuestIDs(a.id, b.id) })
+	slices.SortFunc(t.guests, func(a, b GuestFile) int { return CompareGuestIDs(a.ID, b.ID) })
 
 	t.dropIgnoredMaxfiles()
 	t.noteClusterBefore()
@@ -197,11 +197,11 @@ func (t *transfer) plan() []view.Transfer {
 	t.checkFirewall()
 	t.addBackupJobs()
 	if !t.hasOldCopy() { // it would bring back what the cluster has removed since
-		t.addSpareStorage(t.own.entries(storageFile))
+		t.addSpareStorage(t.own.Entries(StorageFile))
 		t.addAccess()
 	}
 	t.restrictLocalStorage()
-	for _, file := range []string{storageFile, jobsFile, cronFile, clusterFirewall, t.hostFirewall()} {
+	for _, file := range []string{StorageFile, JobsFile, CronFile, clusterFirewall, t.hostFirewall()} {
 		t.relyOn(file)
 	}
 	t.noteOrigin()
@@ -211,7 +211,7 @@ func (t *transfer) plan() []view.Transfer {
 // planStorage returns the transfer of a join without --keep-guests, unless the machine has the same local storage as the cluster.
 func (t *transfer) planStorage() []view.Transfer {
 	if !t.machine.PVE.Conf.Exists && !t.hasOldCopy() { // otherwise the entries may be those of other machines
-		t.addSpareStorage(t.own.localStorageOf(t.home))
+		t.addSpareStorage(localStorageOf(t.own, t.home))
 	}
 	t.restrictLocalStorage()
 	return t.finish(true)
@@ -221,9 +221,9 @@ func (t *transfer) planStorage() []view.Transfer {
 func (t *transfer) finish(isOnlyStorage bool) []view.Transfer {
 	isCovered := func(s Setting) bool {
 		isSecret := s.File == passwordsFile || s.File == tokensFile // its users and tokens are listed
-		return slices.Contains(t.adapted, s.key()) || s.Kind == kindStorage && t.keepsStorage(s.Name) || isSecret && !isOnlyStorage
+		return slices.Contains(t.adapted, s.Key()) || s.Kind == KindStorage && t.keepsStorage(s.Name) || isSecret && !isOnlyStorage
 	}
-	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.missingFrom(t.cluster, t.machine.Hostname), isCovered).unlessDefaults())
+	warnOfLost(t.ps, t.machine, slices.DeleteFunc(t.own.AllMissingFrom(t.cluster, t.machine.Hostname), isCovered).UnlessDefaults())
 
 	what := t.describe()
 	if what == "" {
@@ -236,7 +236,7 @@ func (t *transfer) finish(isOnlyStorage bool) []view.Transfer {
 
 func (t *transfer) guestIDs() (ids []string) {
 	for _, g := range t.guests {
-		ids = append(ids, g.id)
+		ids = append(ids, g.ID)
 	}
 	return ids
 }
@@ -258,11 +258,11 @@ var maxfilesLine = regexp.MustCompile(`(?m)^[ \t]+maxfiles[ \t].*\n?`)
 
 // dropIgnoredMaxfiles takes maxfiles out of the forecasts where it has no effect.
 func (t *transfer) dropIgnoredMaxfiles() {
-	for _, file := range []string{jobsFile, storageFile} {
-		if t.data.ignoresMaxfiles() && t.own.has(file) {
+	for _, file := range []string{JobsFile, StorageFile} {
+		if t.data.IgnoresMaxfiles() && t.own.Has(file) {
 			t.own[file] = maxfilesLine.ReplaceAllString(t.own[file], "")
 		}
-		if t.data.ignoresMaxfiles() && t.memberData.ignoresMaxfiles() && t.cluster.has(file) {
+		if t.data.IgnoresMaxfiles() && t.memberData.IgnoresMaxfiles() && t.cluster.Has(file) {
 			t.cluster[file] = maxfilesLine.ReplaceAllString(t.cluster[file], "")
 		}
 	}
@@ -274,39 +274,39 @@ func (t *transfer) checkBorrowedDisks() {
 	report := func(db Database, user, volume, owner string, isOnSameNode bool) {
 		remedy := howto.Step("Move the disk to another storage, which gives it the ID of the guest that uses it")
 		id, _, _ := strings.Cut(volume, ":")
-		if storage, _ := db.findEntry(storageFile, id); isOnSameNode || storage.isShared() {
+		if storage, _ := db.FindEntry(StorageFile, id); isOnSameNode || storage.IsShared() {
 			t.refuse(remedy, "%s uses volume %s, which would be deleted along with %s", user, volume, owner)
 			return
 		}
 		t.addHarm(problem.CodeGuests, []string{volume}, remedy,
 			"%s uses volume %s, which could be deleted along with %s once both are on the same node", user, volume, owner)
 	}
-	theirs, own := t.cluster.guests(), t.own.guests()
-	isOldCopy := func(g guestFile) bool { return g.home == t.home && own[g.number].home == t.home }
+	theirs, own := t.cluster.Guests(), t.own.Guests()
+	isOldCopy := func(g GuestFile) bool { return g.Home == t.home && own[g.Number].Home == t.home }
 	for _, g := range t.guests {
-		for _, volume := range t.own.borrowedDisks(g) {
+		for _, volume := range borrowedDisks(t.own, g) {
 			number := guestid.Owner(volume)
 			isGivenUp := slices.ContainsFunc(t.idChanges, func(c op.IDChange) bool { return c.Old == number }) // checkNoOtherUse refuses that
 			if owner, exists := theirs[number]; exists && !isOldCopy(owner) && !isGivenUp {
-				report(t.own, t.asNow(g).id, volume, "the cluster's "+owner.id, owner.home == t.home)
+				report(t.own, t.asNow(g).ID, volume, "the cluster's "+owner.ID, owner.Home == t.home)
 			}
 		}
 	}
 	for _, number := range slices.Sorted(maps.Keys(theirs)) {
 		user := theirs[number]
-		for _, volume := range t.cluster.borrowedDisks(user) {
+		for _, volume := range borrowedDisks(t.cluster, user) {
 			owner := own[guestid.Owner(volume)]
-			if _, isKnown := theirs[owner.number]; owner.home == t.home && !isKnown {
-				report(t.cluster, "the cluster's "+user.id, volume, "the node's "+t.asNow(owner).id, user.home == t.home)
+			if _, isKnown := theirs[owner.Number]; owner.Home == t.home && !isKnown {
+				report(t.cluster, "the cluster's "+user.ID, volume, "the node's "+t.asNow(owner).ID, user.Home == t.home)
 			}
 		}
 	}
 }
 
 // borrowedDisks returns the volumes of a guest that are named after another guest.
-func (db Database) borrowedDisks(g guestFile) (names []string) {
-	for _, v := range db.guestConfig(g).Volumes {
-		if owner := guestid.Owner(v.Name); v.Storage != "" && owner != "" && owner != g.number {
+func borrowedDisks(db Database, g GuestFile) (names []string) {
+	for _, v := range configOf(db, g).Volumes {
+		if owner := guestid.Owner(v.Name); v.Storage != "" && owner != "" && owner != g.Number {
 			names = append(names, v.Name)
 		}
 	}
@@ -316,15 +316,15 @@ func (db Database) borrowedDisks(g guestFile) (names []string) {
 // noteClusterBefore records what a rollback must remove of the machine, and what it must leave.
 func (t *transfer) noteClusterBefore() {
 	dir := "nodes/" + t.home
-	if !t.cluster.has(dir + "/") {
+	if !t.cluster.Has(dir + "/") {
 		t.addItem(op.NewDirectory, dir, t.home, "")
 	}
 	if key := t.machine.PVE.Key; key != "" && !strings.Contains(t.cluster[node.PVEAuthorizedKeys], key) {
 		t.addItem(op.NewLoginKey, node.PVEAuthorizedKeys, key, "")
 	}
-	for _, file := range t.cluster.files() {
-		if g, isGuest := parseGuestPath(file); isGuest && g.home == t.home {
-			t.addItem(op.ResidentGuest, file, g.number, "")
+	for _, file := range t.cluster.Files() {
+		if g, isGuest := ParseGuestPath(file); isGuest && g.Home == t.home {
+			t.addItem(op.ResidentGuest, file, g.Number, "")
 		}
 	}
 }
@@ -336,7 +336,7 @@ func (t *transfer) addItem(kind op.TransferKind, file, id, text string) {
 // relyOn makes the join fail if the machine's file changes before its database is replaced.
 func (t *transfer) relyOn(file string) {
 	hash := node.Absent
-	if t.source.has(file) {
+	if t.source.Has(file) {
 		hash = node.Hash([]byte(t.source[file]))
 	}
 	t.addItem(op.SourceFile, file, hash, "")
@@ -345,50 +345,51 @@ func (t *transfer) relyOn(file string) {
 // copyFile gives the cluster a file of the machine, unless it has one of that name.
 func (t *transfer) copyFile(kind op.TransferKind, file, owner string) {
 	t.relyOn(file)
-	if t.own.has(file) && !t.cluster.has(file) {
+	if t.own.Has(file) && !t.cluster.Has(file) {
 		t.addItem(kind, file, owner, t.own[file])
 		t.cluster[file] = t.own[file]
 	}
 }
 
 // addEntry appends a section to a file of the cluster.
-func (t *transfer) addEntry(file, kind string, e entry) {
-	item := newEntryItem(file, e)
+func (t *transfer) addEntry(file, kind string, e Entry) {
+	item := NewEntryItem(file, e)
 	t.items = append(t.items, item)
 	t.cluster[file] += "\n\n" + item.Text
-	t.added = append(t.added, kind+" "+e.id)
+	t.added = append(t.added, kind+" "+e.ID)
 }
 
-func newEntryItem(file string, e entry) op.TransferItem {
-	return op.TransferItem{Kind: op.NewEntry, File: file, ID: e.id, Text: strings.TrimRight(strings.Join(e.lines, ""), " \t\n") + "\n"}
+// NewEntryItem returns the item that adds an entry to a file.
+func NewEntryItem(file string, e Entry) op.TransferItem {
+	return op.TransferItem{Kind: op.NewEntry, File: file, ID: e.ID, Text: strings.TrimRight(strings.Join(e.Lines, ""), " \t\n") + "\n"}
 }
 
 // changeList gives a section of the cluster another list, such as of nodes or guests. An empty list removes the key.
 // A key has one item however often it changes, so that the Op can be repeated.
-func (t *transfer) changeList(file string, e entry, key string, words []string) {
-	e, _ = t.cluster.findEntry(file, e.id)
-	before, after := cmp.Or(strings.Join(splitNodeList(e.text(key)), ","), "-"), strings.Join(words, ",")
-	t.cluster.setEntry(file, e.withValue(key, after))
+func (t *transfer) changeList(file string, e Entry, key string, words []string) {
+	e, _ = t.cluster.FindEntry(file, e.ID)
+	before, after := cmp.Or(strings.Join(SplitNodeList(e.Text(key)), ","), "-"), strings.Join(words, ",")
+	t.cluster.SetEntry(file, e.WithValue(key, after))
 
 	isEarlier := func(item op.TransferItem) bool {
-		return item.Kind == op.ChangedList && item.File == file && item.ID == e.id && strings.HasPrefix(item.Text, key+" ")
+		return item.Kind == op.ChangedList && item.File == file && item.ID == e.ID && strings.HasPrefix(item.Text, key+" ")
 	}
 	if i := slices.IndexFunc(t.items, isEarlier); i >= 0 {
 		before = strings.Fields(t.items[i].Text)[1]
 		t.items = slices.Delete(slices.Clone(t.items), i, i+1)
 	}
-	t.addItem(op.ChangedList, file, e.id, key+" "+before+" "+cmp.Or(after, "-"))
+	t.addItem(op.ChangedList, file, e.ID, key+" "+before+" "+cmp.Or(after, "-"))
 }
 
-// withID returns the entry under another name.
-func (e entry) withID(id string) entry {
-	return entry{e.kind, id, slices.Concat([]string{e.kind + ": " + id + "\n"}, e.lines[1:])}
+// WithID returns the entry under another name.
+func (e Entry) WithID(id string) Entry {
+	return Entry{e.Kind, id, slices.Concat([]string{e.Kind + ": " + id + "\n"}, e.Lines[1:])}
 }
 
-// withValue returns the entry with a key set, or without the key if the value is "".
-func (e entry) withValue(key, value string) entry {
-	lines := lists.Filter(e.lines, func(line string) bool {
-		match := entryKey.FindStringSubmatch(line)
+// WithValue returns the entry with a key set, or without the key if the value is "".
+func (e Entry) WithValue(key, value string) Entry {
+	lines := lists.Filter(e.Lines, func(line string) bool {
+		match := EntryKey.FindStringSubmatch(line)
 		return strings.TrimSpace(line) != "" && (match == nil || match[1] != key)
 	})
 	for i, line := range lines {
@@ -397,7 +398,7 @@ func (e entry) withValue(key, value string) entry {
 	if value != "" {
 		lines = append(lines, "\t"+key+" "+value+"\n")
 	}
-	return entry{e.kind, e.id, lines}
+	return Entry{e.Kind, e.ID, lines}
 }
 
 func (t *transfer) refuse(remedy howto.Remedy, format string, args ...any) {
@@ -412,49 +413,51 @@ func (t *transfer) addHarm(code problem.Code, subjects []string, remedy howto.Re
 	t.ps.AddHarm(code, subjects, t.machine.Node, remedy, format, args...)
 }
 
-func (g guestFile) tool() string {
-	if strings.HasPrefix(g.id, "ct:") {
+// Tool returns the command that manages the guest: qm or pct.
+func (g GuestFile) Tool() string {
+	if strings.HasPrefix(g.ID, "ct:") {
 		return "pct"
 	}
 	return "qm"
 }
 
-func (g guestFile) firewall() string { return "firewall/" + g.number + ".fw" }
+// Firewall returns the path of the guest's firewall rules.
+func (g GuestFile) Firewall() string { return "firewall/" + g.Number + ".fw" }
 
 // spiceDisplay matches the configuration of a VM that has a SPICE console.
 var spiceDisplay = regexp.MustCompile(`(?m)^vga:.*\b(qxl|virtio)`)
 
 // checkGuest looks for what a guest cannot keep doing during a join.
-func (t *transfer) checkGuest(planned guestFile) {
+func (t *transfer) checkGuest(planned GuestFile) {
 	g := t.asNow(planned)
-	if t.isRunning(planned) && spiceDisplay.MatchString(t.own[planned.path]) { // QEMU reads its certificate only when it starts
-		t.warn(howto.None, "the SPICE console of %s will not work until the guest is restarted or migrated after the join", g.id)
+	if t.isRunning(planned) && spiceDisplay.MatchString(t.own[planned.Path]) { // QEMU reads its certificate only when it starts
+		t.warn(howto.None, "the SPICE console of %s will not work until the guest is restarted or migrated after the join", g.ID)
 	}
-	if lock := t.own.guestConfig(planned).Lock; lock != "" && lock != "suspended" {
+	if lock := configOf(t.own, planned).Lock; lock != "" && lock != "suspended" {
 		t.refuse(howto.Join(
 			howto.Step("Wait for the guest's task to finish"),
-			howto.If("If no task is running, unlock the guest on the node", howto.Shell(g.tool()+" unlock "+g.number))),
-			"%s is locked (%s)", g.id, lock)
+			howto.If("If no task is running, unlock the guest on the node", howto.Shell(g.Tool()+" unlock "+g.Number))),
+			"%s is locked (%s)", g.ID, lock)
 	}
 }
 
 // addGuest adds the configuration of a guest, which includes its snapshots, and its firewall file.
-func (t *transfer) addGuest(g guestFile) {
-	other, isTaken := t.cluster.guests()[g.number]
+func (t *transfer) addGuest(g GuestFile) {
+	other, isTaken := t.cluster.Guests()[g.Number]
 	switch {
 	case !isTaken:
 		t.checkLeftovers(g)
-	case other.path != g.path || t.cluster[other.path] != t.own[g.path]:
-		t.refuse(t.howToSetAside(other.path),
-			"the cluster has a different configuration for guest %s, left over from a previous node named %s", g.number, t.home)
+	case other.Path != g.Path || t.cluster[other.Path] != t.own[g.Path]:
+		t.refuse(t.howToSetAside(other.Path),
+			"the cluster has a different configuration for guest %s, left over from a previous node named %s", g.Number, t.home)
 	}
-	if file := g.firewall(); t.cluster.has(file) && t.cluster[file] != t.own[file] {
-		t.refuse(t.howToSetAside(file), "the cluster has different firewall rules for guest ID %s", g.number)
+	if file := g.Firewall(); t.cluster.Has(file) && t.cluster[file] != t.own[file] {
+		t.refuse(t.howToSetAside(file), "the cluster has different firewall rules for guest ID %s", g.Number)
 	}
 
-	t.addItem(op.OwnGuest, g.path, g.number, "")
-	t.copyFile(op.GuestConfig, g.path, g.number)
-	t.copyFile(op.GuestFirewall, g.firewall(), g.number)
+	t.addItem(op.OwnGuest, g.Path, g.Number, "")
+	t.copyFile(op.GuestConfig, g.Path, g.Number)
+	t.copyFile(op.GuestFirewall, g.Firewall(), g.Number)
 }
 
 func (t *transfer) howToSetAside(file string) howto.Remedy {
@@ -463,25 +466,25 @@ func (t *transfer) howToSetAside(file string) howto.Remedy {
 }
 
 // checkLeftovers refuses a guest that would inherit what the cluster has kept of a removed guest with its id.
-func (t *transfer) checkLeftovers(g guestFile) {
+func (t *transfer) checkLeftovers(g GuestFile) {
 	refuse := func(what, file string) {
 		t.refuse(howto.Step(fmt.Sprintf("On %s, remove the stale entry from /etc/pve/%s", t.member, file)),
-			"guest %s would inherit %s left over from a deleted guest with the same ID", g.id, what)
+			"guest %s would inherit %s left over from a deleted guest with the same ID", g.ID, what)
 	}
-	if _, exists := t.cluster.findEntry(haResourcesFile, g.number); exists {
-		refuse("an HA resource", haResourcesFile)
+	if _, exists := t.cluster.FindEntry(HAResourcesFile, g.Number); exists {
+		refuse("an HA resource", HAResourcesFile)
 	}
-	for _, rule := range t.cluster.entries(haRulesFile) {
-		if slices.Contains(splitNodeList(rule.text("resources")), g.id) {
-			t.refuse(howto.Step(fmt.Sprintf("On %s, remove %s from HA rule %s, or delete the rule if it has no other guest", t.member, g.id, rule.id)),
-				"guest %s would inherit an HA rule left over from a deleted guest with the same ID", g.id)
+	for _, rule := range t.cluster.Entries(HARulesFile) {
+		if slices.Contains(SplitNodeList(rule.Text("resources")), g.ID) {
+			t.refuse(howto.Step(fmt.Sprintf("On %s, remove %s from HA rule %s, or delete the rule if it has no other guest", t.member, g.ID, rule.ID)),
+				"guest %s would inherit an HA rule left over from a deleted guest with the same ID", g.ID)
 		}
 	}
-	if slices.ContainsFunc(t.cluster.entries(replicationFile), func(e entry) bool { return strings.HasPrefix(e.id, g.number+"-") }) {
-		refuse("a replication job", replicationFile)
+	if slices.ContainsFunc(t.cluster.Entries(ReplicationFile), func(e Entry) bool { return strings.HasPrefix(e.ID, g.Number+"-") }) {
+		refuse("a replication job", ReplicationFile)
 	}
-	if slices.Contains(t.cluster.access().guestIDs(), g.number) {
-		refuse("permissions or a pool", usersFile)
+	if slices.Contains(t.cluster.Access().GuestIDs(), g.Number) {
+		refuse("permissions or a pool", UsersFile)
 	}
 }
 
@@ -491,10 +494,11 @@ func ImportGuests(j *view.Joining) []node.Step {
 	if j.Members == nil {
 		return nil
 	}
-	return importSteps(j, j.Members.WritableMembers())
+	return ImportSteps(j, j.Members.WritableMembers())
 }
 
-func importSteps(j *view.Joining, members []string) []node.Step {
+// ImportSteps returns the steps in which a member writes the machines' guests into the cluster's /etc/pve.
+func ImportSteps(j *view.Joining, members []string) []node.Step {
 	var steps []node.Step
 	for _, t := range j.Transfers {
 		hash := node.Hash(t.Content)
@@ -520,8 +524,8 @@ func withdrawActs(j *view.Joining, members []string, withdraw node.Op) []node.Ac
 	}
 }
 
-// transferOps returns an Op for each of the nodes that brings guests.
-func transferOps(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
+// TransferOps returns an Op for each of the nodes that brings guests.
+func TransferOps(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
 	var ops []node.Op
 	for _, t := range j.Transfers {
 		if slices.Contains(nodes, t.Node) && !t.IsOnlyStorage {

@@ -27,8 +27,8 @@ const (
 // that it has now on each of the machine's guests and storages. rolesToGrant has the exception.
 type accessTransfer struct {
 	*transfer
-	mine, theirs access
-	lines        access // what the cluster gets; Proxmox VE ignores a line that comes before one it refers to
+	mine, theirs Access
+	lines        Access // what the cluster gets; Proxmox VE ignores a line that comes before one it refers to
 
 	users, tokens, groups []string
 	roleNames             map[string]string // the roles that have another name in the cluster
@@ -37,7 +37,7 @@ type accessTransfer struct {
 }
 
 func (t *transfer) addAccess() {
-	a := &accessTransfer{transfer: t, mine: t.own.access(), theirs: t.cluster.access(), roleNames: map[string]string{}}
+	a := &accessTransfer{transfer: t, mine: t.own.Access(), theirs: t.cluster.Access(), roleNames: map[string]string{}}
 	a.addUsers()
 	a.addTokens()
 	a.addGroups()
@@ -48,7 +48,7 @@ func (t *transfer) addAccess() {
 		a.addPermissions(target)
 	}
 
-	t.addLines(usersFile, a.lines.String())
+	t.addLines(UsersFile, a.lines.String())
 	t.addLines(passwordsFile, secretsOf(t.own[passwordsFile], a.passwordNames()...))
 	t.addLines(tokensFile, secretsOf(t.own[tokensFile], a.tokens...))
 	t.subjects = slices.Concat(a.users, a.tokens)
@@ -102,12 +102,12 @@ func (a *accessTransfer) passwordNames() (names []string) {
 
 // addUsers adds the users who would log in to the cluster in the same way. Second factors do not come along.
 func (a *accessTransfer) addUsers() {
-	for _, l := range a.mine.ofKind("user") {
-		user := l.name()
-		hasSecondFactor := l[userSecondFactor] != "" || strings.Contains(a.own[secondFactorFile], `"`+user+`"`)
-		isTaken := user == rootUser || a.theirs.mentions(user) || secretsOf(a.cluster[passwordsFile], strings.TrimSuffix(user, "@pve")) != ""
+	for _, l := range a.mine.OfKind("user") {
+		user := l.Name()
+		hasSecondFactor := l[UserSecondFactor] != "" || strings.Contains(a.own[secondFactorFile], `"`+user+`"`)
+		isTaken := user == RootUser || a.theirs.Mentions(user) || secretsOf(a.cluster[passwordsFile], strings.TrimSuffix(user, "@pve")) != ""
 		realm := user[strings.LastIndex(user, "@")+1:]
-		if !hasSecondFactor && !isTaken && maps.Equal(a.own.realmOptions(realm), a.cluster.realmOptions(realm)) {
+		if !hasSecondFactor && !isTaken && maps.Equal(realmOptions(a.own, realm), realmOptions(a.cluster, realm)) {
 			a.users = append(a.users, user)
 			a.lines = append(a.lines, l)
 		}
@@ -115,9 +115,9 @@ func (a *accessTransfer) addUsers() {
 }
 
 // realmOptions returns what decides who can log in to a realm. pam and pve exist without an entry.
-func (db Database) realmOptions(realm string) map[string]string {
-	e, _ := db.findEntry(realmsFile, realm)
-	options := e.options()
+func realmOptions(db Database, realm string) map[string]string {
+	e, _ := db.FindEntry(realmsFile, realm)
+	options := e.Options()
 	for _, key := range []string{"type", "comment", "default"} {
 		delete(options, key)
 	}
@@ -125,30 +125,30 @@ func (db Database) realmOptions(realm string) map[string]string {
 }
 
 func (a *accessTransfer) addTokens() {
-	for _, l := range a.mine.ofKind("token") {
-		user, _, _ := strings.Cut(l.name(), "!")
-		isTaken := a.theirs.mentions(l.name()) || secretsOf(a.cluster[tokensFile], l.name()) != ""
-		if isTaken || user != rootUser && !slices.Contains(a.users, user) {
+	for _, l := range a.mine.OfKind("token") {
+		user, _, _ := strings.Cut(l.Name(), "!")
+		isTaken := a.theirs.Mentions(l.Name()) || secretsOf(a.cluster[tokensFile], l.Name()) != ""
+		if isTaken || user != RootUser && !slices.Contains(a.users, user) {
 			continue
 		}
 
-		if user == rootUser && !isTrue(l[tokenIsSeparated]) { // it would be root of the whole cluster
-			l = l.with(tokenIsSeparated, "1")
-			a.mine = append(a.mine, accessLine{"acl", "1", "/", l.name(), "Administrator"})
+		if user == RootUser && !IsTrue(l[TokenIsSeparated]) { // it would be root of the whole cluster
+			l = l.With(TokenIsSeparated, "1")
+			a.mine = append(a.mine, AccessLine{"acl", "1", "/", l.Name(), "Administrator"})
 		}
-		a.tokens = append(a.tokens, l.name())
-		a.adapted = append(a.adapted, Setting{Kind: kindToken, Name: l.name()}.key())
+		a.tokens = append(a.tokens, l.Name())
+		a.adapted = append(a.adapted, Setting{Kind: KindToken, Name: l.Name()}.Key())
 		a.lines = append(a.lines, l)
 	}
 }
 
 func (a *accessTransfer) addGroups() {
-	for _, l := range a.mine.ofKind("group") {
-		if !a.theirs.has("group", l.name()) && !a.theirs.mentions("@"+l.name()) {
-			a.groups = append(a.groups, "@"+l.name())
-			members := lists.Filter(l.list(groupUsers), func(user string) bool { return slices.Contains(a.users, user) })
-			a.lines = append(a.lines, l.with(groupUsers, members...))
-			a.added = append(a.added, "group "+l.name())
+	for _, l := range a.mine.OfKind("group") {
+		if !a.theirs.Has("group", l.Name()) && !a.theirs.Mentions("@"+l.Name()) {
+			a.groups = append(a.groups, "@"+l.Name())
+			members := lists.Filter(l.List(GroupUsers), func(user string) bool { return slices.Contains(a.users, user) })
+			a.lines = append(a.lines, l.With(GroupUsers, members...))
+			a.added = append(a.added, "group "+l.Name())
 		}
 	}
 }
@@ -159,32 +159,32 @@ func (a *accessTransfer) addPools() {
 		return lists.Filter(ids, func(id string) bool { return slices.Contains(targets, kind+id) })
 	}
 
-	for _, l := range a.mine.ofKind("pool") {
-		parent := path.Dir(l.name())
-		isTaken := a.theirs.has("pool", l.name()) || a.theirs.mentions("/pool/"+l.name())
-		if isTaken || parent != "." && !a.lines.has("pool", parent) {
+	for _, l := range a.mine.OfKind("pool") {
+		parent := path.Dir(l.Name())
+		isTaken := a.theirs.Has("pool", l.Name()) || a.theirs.Mentions("/pool/"+l.Name())
+		if isTaken || parent != "." && !a.lines.Has("pool", parent) {
 			continue
 		}
 
-		l = l.with(poolGuests, ownOf("/vms/", l.list(poolGuests))...)
-		a.lines = append(a.lines, l.with(poolStorage, ownOf("/storage/", l.list(poolStorage))...))
-		a.added = append(a.added, "pool "+l.name())
+		l = l.With(PoolGuests, ownOf("/vms/", l.List(PoolGuests))...)
+		a.lines = append(a.lines, l.With(PoolStorage, ownOf("/storage/", l.List(PoolStorage))...))
+		a.added = append(a.added, "pool "+l.Name())
 	}
 }
 
 // addRoles adds the admin's own roles. One that has other privileges in the cluster gets a free name.
 func (a *accessTransfer) addRoles() {
-	for _, l := range a.mine.ofKind("role") {
-		name, privileges := l.name(), l.list(rolePrivileges)
-		if a.theirs.has("role", name) && slices.Equal(a.theirs.listOf("role", name, rolePrivileges), privileges) {
+	for _, l := range a.mine.OfKind("role") {
+		name, privileges := l.Name(), l.List(RolePrivileges)
+		if a.theirs.Has("role", name) && slices.Equal(a.theirs.ListOf("role", name, RolePrivileges), privileges) {
 			continue
 		}
 
-		for a.theirs.mentions(name) || a.lines.has("role", name) {
+		for a.theirs.Mentions(name) || a.lines.Has("role", name) {
 			name += "-" + a.home
 		}
-		a.roleNames[l.name()] = name
-		a.lines = append(a.lines, accessLine{"role", name, l[rolePrivileges]})
+		a.roleNames[l.Name()] = name
+		a.lines = append(a.lines, AccessLine{"role", name, l[RolePrivileges]})
 		a.added = append(a.added, "role "+name)
 	}
 }
@@ -195,7 +195,7 @@ func (a *accessTransfer) targets() (paths []string) {
 		switch {
 		case item.Kind == op.GuestConfig:
 			paths = append(paths, "/vms/"+item.ID)
-		case item.Kind == op.NewEntry && item.File == storageFile && !a.isStorageOfOthers(item.ID):
+		case item.Kind == op.NewEntry && item.File == StorageFile && !a.isStorageOfOthers(item.ID):
 			paths = append(paths, "/storage/"+item.ID)
 		}
 	}
@@ -209,13 +209,13 @@ const storageUserRole = "PVEDatastoreUser"
 // has no node in it, so such a role would reach the disks of a machine that joins later, and of every guest that moves there.
 // A role stays as it is if storageUserRole would add a privilege to it.
 func (a *accessTransfer) rolesToGrant(subject, target string) (roles []string) {
-	for _, role := range a.mine.rolesOn(subject, target) {
-		privileges := a.mine.listOf("role", role, rolePrivileges)
+	for _, role := range a.mine.RolesOn(subject, target) {
+		privileges := a.mine.ListOf("role", role, RolePrivileges)
 		canUseStorage := len(lists.Without([]string{"Datastore.AllocateSpace", "Datastore.Audit"}, privileges)) == 0
 		switch {
-		case path.Dir(target) != "/storage" || !a.mine.controlsVolumes(role):
+		case path.Dir(target) != "/storage" || !a.mine.ControlsVolumes(role):
 			roles = append(roles, role)
-		case canUseStorage || slices.Contains(storageAdminRoles, role):
+		case canUseStorage || slices.Contains(StorageAdminRoles, role):
 			roles, a.narrowed = append(roles, storageUserRole), lists.AppendNew(a.narrowed, subject)
 		default:
 			roles, a.notNarrowed = append(roles, role), lists.AppendNew(a.notNarrowed, subject)
@@ -227,22 +227,22 @@ func (a *accessTransfer) rolesToGrant(subject, target string) (roles []string) {
 // addPermissions gives the groups their roles on a target, and then each user or token for whom that is not the right result.
 // The lines have the form in which Proxmox VE rewrites them, so that a rollback finds them.
 func (a *accessTransfer) addPermissions(target string) {
-	granted := a.lines.ofKind("group")
+	granted := a.lines.OfKind("group")
 	for _, subject := range slices.Concat(a.groups, a.users, a.tokens) {
 		var roles []string
 		for _, role := range a.rolesToGrant(subject, target) {
 			roles = append(roles, cmp.Or(a.roleNames[role], role))
 		}
 
-		acl := accessLine{"acl", "1", target, subject, ""}.with(aclRoles, roles...)
-		i := slices.IndexFunc(granted, func(l accessLine) bool { return l.kind() == "acl" && l[aclRoles] == acl[aclRoles] })
+		acl := AccessLine{"acl", "1", target, subject, ""}.With(ACLRoles, roles...)
+		i := slices.IndexFunc(granted, func(l AccessLine) bool { return l.Kind() == "acl" && l[ACLRoles] == acl[ACLRoles] })
 		switch {
-		case slices.Equal(granted.rolesOn(subject, target), acl.list(aclRoles)):
+		case slices.Equal(granted.RolesOn(subject, target), acl.List(ACLRoles)):
 		case i < 0:
 			granted = append(granted, acl)
 		default:
-			granted[i] = granted[i].with(aclSubjects, append(granted[i].list(aclSubjects), subject)...)
+			granted[i] = granted[i].With(ACLSubjects, append(granted[i].List(ACLSubjects), subject)...)
 		}
 	}
-	a.lines = append(a.lines, granted.ofKind("acl")...)
+	a.lines = append(a.lines, granted.OfKind("acl")...)
 }

@@ -18,66 +18,66 @@ import (
 // machine's guests on other nodes. An old key is revoked only once its successor works.
 
 // addHAResource notes that a guest is to be under HA in the cluster as it is now. The machine's HA groups and rules stay behind.
-func (t *transfer) addHAResource(g guestFile) {
-	resource, isManaged := t.own.findEntry(haResourcesFile, t.asNow(g).number)
-	if _, isKnown := t.cluster.findEntry(haResourcesFile, g.number); !isManaged || isKnown || t.hasOldCopy() {
+func (t *transfer) addHAResource(g GuestFile) {
+	resource, isManaged := t.own.FindEntry(HAResourcesFile, t.asNow(g).Number)
+	if _, isKnown := t.cluster.FindEntry(HAResourcesFile, g.Number); !isManaged || isKnown || t.hasOldCopy() {
 		return
 	}
-	t.resources = append(t.resources, resource.withID(g.number).withValue("group", ""))
-	t.adapted = append(t.adapted, Setting{Kind: kindHAResource, Name: t.asNow(g).id}.key())
+	t.resources = append(t.resources, resource.WithID(g.Number).WithValue("group", ""))
+	t.adapted = append(t.adapted, Setting{Kind: KindHAResource, Name: t.asNow(g).ID}.Key())
 }
 
 // haGuests returns the guests that HA will manage.
 func (t *transfer) haGuests() (ids []string) {
 	for _, resource := range t.resources {
-		if resource.text("state") != "ignored" {
-			ids = append(ids, resource.kind+":"+resource.id)
+		if resource.Text("state") != "ignored" {
+			ids = append(ids, resource.Kind+":"+resource.ID)
 		}
 	}
 	return ids
 }
 
 // homesFor returns the nodes that have a guest's disks and devices.
-func (t *transfer) homesFor(g guestFile) []string {
-	c := t.cluster.guestConfig(g)
-	if slices.ContainsFunc(c.Devices, func(d Device) bool { return d.Mapping == "" && !d.isLeftBehindByHA() }) {
+func (t *transfer) homesFor(g GuestFile) []string {
+	c := configOf(t.cluster, g)
+	if slices.ContainsFunc(c.Devices, func(d Device) bool { return d.Mapping == "" && !d.IsLeftBehindByHA() }) {
 		return []string{t.home}
 	}
 	return lists.Filter(t.allHomes, func(home string) bool {
-		isMissing := func(v Volume) bool { return !v.IsCD && !v.IsUnused && !t.cluster.sharesWith(v, home) }
+		isMissing := func(v Volume) bool { return !v.IsCD && !v.IsUnused && !sharesWith(t.cluster, v, home) }
 		return home == t.home || !slices.ContainsFunc(c.Volumes, isMissing)
 	})
 }
 
 // sharesWith reports whether a node can use a volume of a guest on another node.
-func (db Database) sharesWith(v Volume, home string) bool {
-	storage, exists := db.findEntry(storageFile, v.Storage)
-	return v.IsShared || exists && storage.isShared() && storage.isForNode(home)
+func sharesWith(db Database, v Volume, home string) bool {
+	storage, exists := db.FindEntry(StorageFile, v.Storage)
+	return v.IsShared || exists && storage.IsShared() && storage.IsForNode(home)
 }
 
 // usesHARules reports whether the nodes follow HA rules. Any of them may become HA's master. Proxmox VE 9 also follows the
 // groups of earlier releases, until it has converted them.
 func (t *transfer) usesHARules() bool {
-	return t.releases.oldest() >= 9 && len(t.cluster.entries(haGroupsFile)) == 0
+	return t.releases.oldest() >= 9 && len(t.cluster.Entries(HAGroupsFile)) == 0
 }
 
 // pin returns the items that give HA a resource which may run only on some nodes. The restriction comes first.
-func (t *transfer) pin(resource entry, homes []string) op.Transfer {
-	name := "pin-" + resource.id
-	isTaken := func(e entry) bool { return e.id == name }
-	for slices.ContainsFunc(slices.Concat(t.cluster.entries(haRulesFile), t.cluster.entries(haGroupsFile)), isTaken) {
+func (t *transfer) pin(resource Entry, homes []string) op.Transfer {
+	name := "pin-" + resource.ID
+	isTaken := func(e Entry) bool { return e.ID == name }
+	for slices.ContainsFunc(slices.Concat(t.cluster.Entries(HARulesFile), t.cluster.Entries(HAGroupsFile)), isTaken) {
 		name += "-" + t.home
 	}
 
-	newEntry := func(kind string) entry {
-		return entry{kind, name, []string{kind + ": " + name + "\n"}}.withValue("nodes", strings.Join(homes, ","))
+	newEntry := func(kind string) Entry {
+		return Entry{kind, name, []string{kind + ": " + name + "\n"}}.WithValue("nodes", strings.Join(homes, ","))
 	}
 	if t.usesHARules() {
-		rule := newEntry("node-affinity").withValue("resources", resource.kind+":"+resource.id).withValue("strict", "1")
-		return op.Transfer{newEntryItem(haRulesFile, rule), newEntryItem(haResourcesFile, resource)}
+		rule := newEntry("node-affinity").WithValue("resources", resource.Kind+":"+resource.ID).WithValue("strict", "1")
+		return op.Transfer{NewEntryItem(HARulesFile, rule), NewEntryItem(HAResourcesFile, resource)}
 	}
-	group := newEntry("group").withValue("restricted", "1")
-	return op.Transfer{newEntryItem(haGroupsFile, group), newEntryItem(haResourcesFile, resource.withValue("group", name))}
+	group := newEntry("group").WithValue("restricted", "1")
+	return op.Transfer{NewEntryItem(HAGroupsFile, group), NewEntryItem(HAResourcesFile, resource.WithValue("group", name))}
 }
 
 // planArrival returns the arrival of the machine, unless it has nothing to do. members is nil in a new cluster.
@@ -87,14 +87,14 @@ func (t *transfer) planArrival(members *view.View) []view.Transfer {
 	var parts []string
 	pinned := map[string][]string{} // by their nodes
 	for _, resource := range t.resources {
-		g := t.own.guests()[resource.id]
+		g := t.own.Guests()[resource.ID]
 		homes := t.homesFor(g)
-		if len(homes) == len(t.allHomes) || !slices.Contains(t.haGuests(), g.id) {
-			items = append(items, newEntryItem(haResourcesFile, resource))
+		if len(homes) == len(t.allHomes) || !slices.Contains(t.haGuests(), g.ID) {
+			items = append(items, NewEntryItem(HAResourcesFile, resource))
 			continue
 		}
 		items = append(items, t.pin(resource, homes)...)
-		pinned[problem.AndList(homes)] = append(pinned[problem.AndList(homes)], g.id)
+		pinned[problem.AndList(homes)] = append(pinned[problem.AndList(homes)], g.ID)
 	}
 	if guests := t.haGuests(); len(guests) > 0 {
 		parts = append(parts, "put "+problem.AndList(guests)+" under HA again")

@@ -15,19 +15,19 @@ const clusterFirewall = "firewall/cluster.fw"
 
 // checkFirewall refuses guests whose rules would not protect them in the cluster as they do now.
 func (t *transfer) checkFirewall() {
-	own, theirs := parseFirewallFile(t.own[clusterFirewall]), parseFirewallFile(t.cluster[clusterFirewall])
+	own, theirs := ParseFirewallFile(t.own[clusterFirewall]), ParseFirewallFile(t.cluster[clusterFirewall])
 	var enabled []string
 	for _, g := range t.guests {
-		rules := parseFirewallFile(t.own[g.firewall()])
-		needed := own.definitionsFor(rules)
-		if rules.isEnabled() {
-			enabled = append(enabled, t.asNow(g).id)
+		rules := ParseFirewallFile(t.own[g.Firewall()])
+		needed := own.DefinitionsFor(rules)
+		if rules.IsEnabled() {
+			enabled = append(enabled, t.asNow(g).ID)
 		}
-		if rules.isEnabled() && own.isEnabled() && len(own[blacklist]) > 0 {
-			needed = own.withDefinition(needed, blacklist)
+		if rules.IsEnabled() && own.IsEnabled() && len(own[blacklist]) > 0 {
+			needed = own.WithDefinition(needed, blacklist)
 		}
 		for _, name := range needed {
-			if !own.definesLike(theirs, name) {
+			if !own.DefinesLike(theirs, name) {
 				t.refuseReference(g, "firewall "+name, clusterFirewall)
 			}
 		}
@@ -36,21 +36,21 @@ func (t *transfer) checkFirewall() {
 	const setOption = "pvesh set /cluster/firewall/options --enable"
 	switch guests := problem.AndList(enabled); {
 	case len(enabled) == 0:
-	case own.isEnabled() && !theirs.isEnabled():
+	case own.IsEnabled() && !theirs.IsEnabled():
 		t.refuse(howto.Join(
 			howto.Step("On "+t.member+", check that the cluster's rules do not lock you out, then enable the firewall",
 				howto.On(t.member, setOption+" 1")),
 			howto.OrIf("If the guests do not need a firewall, disable it on "+t.machine.Node+" instead",
 				howto.On(t.machine.Node, setOption+" 0"))),
 			"the firewall protects %s now, but would stop doing so after the join because the cluster's firewall is disabled", guests)
-	case own.isEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
+	case own.IsEnabled() && t.usesNftables(t.own) != t.usesNftables(t.cluster): // running guests are wired for one of the two
 		t.refuse(howto.Join(
 			howto.Step(fmt.Sprintf("On %s, create the directory /etc/pve/nodes/%s and copy the joining node's host.fw into it", t.member, t.home)),
 			howto.If("If the joining node has no host.fw, make sure that there is no host.fw in that directory")),
 			"the nftables option in %s would change, so the firewall might not protect %s until after a restart", t.hostFirewall(), guests)
-	case own.isEnabled():
+	case own.IsEnabled():
 		t.warn(howto.None, "the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
-	case theirs.isEnabled():
+	case theirs.IsEnabled():
 		t.addHarm(problem.CodeGuests, enabled, howto.Step("Review the guest firewall rules first"),
 			"the firewall is enabled in the cluster, so the rules for %s will take effect, and may block traffic that passes now", guests)
 	}
@@ -59,13 +59,14 @@ func (t *transfer) checkFirewall() {
 func (t *transfer) hostFirewall() string { return "nodes/" + t.home + "/host.fw" }
 
 func (t *transfer) usesNftables(db Database) bool {
-	return isTrue(parseFirewallFile(db[t.hostFirewall()]).value("options", "nftables"))
+	return IsTrue(ParseFirewallFile(db[t.hostFirewall()]).Value("options", "nftables"))
 }
 
 // blacklist is the IP set that applies to all guests without a rule.
 const blacklist = "ipset blacklist"
 
-func (f firewallFile) isEnabled() bool { return cmp.Or(f.value("options", "enable"), "0") != "0" }
+// IsEnabled reports whether the file's options switch the firewall on.
+func (f firewallFile) IsEnabled() bool { return cmp.Or(f.Value("options", "enable"), "0") != "0" }
 
 // definition returns the lines of "group NAME", "ipset NAME" or "alias NAME"; nil if the file has no such thing.
 func (f firewallFile) definition(name string) [][]string {
@@ -73,7 +74,7 @@ func (f firewallFile) definition(name string) [][]string {
 	if !isAlias {
 		return f[name]
 	}
-	if address := f.value("aliases", alias); address != "" {
+	if address := f.Value("aliases", alias); address != "" {
 		return [][]string{{address}}
 	}
 	return nil
@@ -81,32 +82,33 @@ func (f firewallFile) definition(name string) [][]string {
 
 func (f firewallFile) defines(name string) bool { return f.definition(name) != nil }
 
-func (f firewallFile) definesLike(other firewallFile, name string) bool {
+// DefinesLike reports whether other defines a name in the same way.
+func (f firewallFile) DefinesLike(other firewallFile, name string) bool {
 	return other.defines(name) && slices.EqualFunc(f.definition(name), other.definition(name), slices.Equal)
 }
 
-// definitionsFor returns the definitions in cluster.fw that a guest's file needs, directly or through others.
-func (f firewallFile) definitionsFor(guest firewallFile) []string {
+// DefinitionsFor returns the definitions in cluster.fw that a guest's file needs, directly or through others.
+func (f firewallFile) DefinitionsFor(guest firewallFile) []string {
 	var needed []string
 	for _, section := range slices.Sorted(maps.Keys(guest)) {
 		for _, name := range guest.namesIn(section) {
 			if !guest.defines(name) { // its own definitions come first, unless the name begins with dc/
-				needed = f.withDefinition(needed, name)
+				needed = f.WithDefinition(needed, name)
 			}
 		}
 	}
 	return needed
 }
 
-// withDefinition adds a name to needed if the file defines it, and then all that the definition uses.
-func (f firewallFile) withDefinition(needed []string, name string) []string {
+// WithDefinition adds a name to needed if the file defines it, and then all that the definition uses.
+func (f firewallFile) WithDefinition(needed []string, name string) []string {
 	name = strings.Replace(name, " dc/", " ", 1)
 	if !f.defines(name) || slices.Contains(needed, name) {
 		return needed
 	}
 	needed = append(needed, name)
 	for _, used := range f.namesIn(name) {
-		needed = f.withDefinition(needed, used)
+		needed = f.WithDefinition(needed, used)
 	}
 	return needed
 }

@@ -20,10 +20,10 @@ import (
 
 // adoptStorageNames renames each storage that the cluster has under another name, in the forecast of the machine's database.
 func (t *transfer) adoptStorageNames() {
-	for _, listed := range t.own.entries(storageFile) {
-		own, _ := t.own.findEntry(storageFile, listed.id) // its base may have been renamed
+	for _, listed := range t.own.Entries(StorageFile) {
+		own, _ := t.own.FindEntry(StorageFile, listed.ID) // its base may have been renamed
 		theirs, hasTwin := t.findTwin(own)
-		if !hasTwin || !own.isForNode(t.home) || own.id == localStorage || !storageID.MatchString(own.id) {
+		if !hasTwin || !own.IsForNode(t.home) || own.ID == LocalStorage || !storageID.MatchString(own.ID) {
 			continue
 		}
 		if obstacle, _ := t.findNameObstacle(own, theirs); obstacle != "" {
@@ -31,36 +31,36 @@ func (t *transfer) adoptStorageNames() {
 		}
 
 		t.renameStorage(own, theirs)
-		t.addItem(op.RenamedEntry, storageFile, own.id, theirs.id)
-		t.changed = append(t.changed, fmt.Sprintf("use the cluster's name %s for storage %s", theirs.id, own.id))
+		t.addItem(op.RenamedEntry, StorageFile, own.ID, theirs.ID)
+		t.changed = append(t.changed, fmt.Sprintf("use the cluster's name %s for storage %s", theirs.ID, own.ID))
 		t.warn(howto.Step("Update any scripts that use the old name or its mount point"),
-			"the node's storage %s is the same as the cluster's storage %s, and will have that name", own.id, theirs.id)
+			"the node's storage %s is the same as the cluster's storage %s, and will have that name", own.ID, theirs.ID)
 	}
 }
 
 // otherNames returns the cluster's entries that could be a second name for a storage of the machine.
-func (t *transfer) otherNames() []entry {
-	return slices.DeleteFunc(t.cluster.entries(storageFile), func(theirs entry) bool {
-		mine, _ := t.own.findEntry(storageFile, theirs.id)
-		hasItAlready := mine.isSamePlace(theirs)
-		return hasItAlready || !theirs.isShared() && !theirs.isForNode(t.home) || !storageID.MatchString(theirs.id)
+func (t *transfer) otherNames() []Entry {
+	return slices.DeleteFunc(t.cluster.Entries(StorageFile), func(theirs Entry) bool {
+		mine, _ := t.own.FindEntry(StorageFile, theirs.ID)
+		hasItAlready := mine.IsSamePlace(theirs)
+		return hasItAlready || !theirs.IsShared() && !theirs.IsForNode(t.home) || !storageID.MatchString(theirs.ID)
 	})
 }
 
 // findTwin returns the cluster's entry for the same storage, if the cluster has it only under another name.
-func (t *transfer) findTwin(own entry) (theirs entry, exists bool) {
-	namesake, _ := t.cluster.findEntry(storageFile, own.id)
+func (t *transfer) findTwin(own Entry) (theirs Entry, exists bool) {
+	namesake, _ := t.cluster.FindEntry(StorageFile, own.ID)
 	others := t.otherNames()
-	if i := slices.IndexFunc(others, own.isSamePlace); i >= 0 && !own.isSamePlace(namesake) {
+	if i := slices.IndexFunc(others, own.IsSamePlace); i >= 0 && !own.IsSamePlace(namesake) {
 		return others[i], true
 	}
-	return entry{}, false
+	return Entry{}, false
 }
 
 // findNameObstacle returns why a storage cannot take the name of its twin, or "".
-func (t *transfer) findNameObstacle(own, theirs entry) (obstacle string, remedy howto.Remedy) {
-	if other, isTaken := t.source.findEntry(storageFile, theirs.id); isTaken {
-		return "the node has another storage of that name", t.howToRenameStorage(other, other.id+"-"+t.home)
+func (t *transfer) findNameObstacle(own, theirs Entry) (obstacle string, remedy howto.Remedy) {
+	if other, isTaken := t.source.FindEntry(StorageFile, theirs.ID); isTaken {
+		return "the node has another storage of that name", t.howToRenameStorage(other, other.ID+"-"+t.home)
 	}
 
 	trial := *t
@@ -68,21 +68,21 @@ func (t *transfer) findNameObstacle(own, theirs entry) (obstacle string, remedy 
 	if differences := trial.storageDifferences(trial.renameStorage(own, theirs), theirs); len(differences) > 0 {
 		return "the entries differ in " + problem.AndList(differences), howToAlign(own, theirs)
 	}
-	if regexp.MustCompile(`(?m)(^storage:\s*|storage=)` + regexp.QuoteMeta(own.id) + `\s*(,|$)`).MatchString(t.data.vzdumpConf) {
+	if regexp.MustCompile(`(?m)(^storage:\s*|storage=)` + regexp.QuoteMeta(own.ID) + `\s*(,|$)`).MatchString(t.data.VzdumpConf) {
 		return "/etc/vzdump.conf uses the old name", howto.Step("Choose the storage in each backup job, and remove it from that file")
 	}
-	if path := own.text("path"); path != theirs.text("path") && path != "" {
+	if path := own.Text("path"); path != theirs.Text("path") && path != "" {
 		if user := trial.findUserOfPath(path); user != "" {
 			return fmt.Sprintf("%s uses the mount point %s, which would not be mounted after a reboot", user, path),
-				howto.Step(fmt.Sprintf("Mount the storage at %s on the node too, and use that path instead", theirs.text("path")))
+				howto.Step(fmt.Sprintf("Mount the storage at %s on the node too, and use that path instead", theirs.Text("path")))
 		}
 	}
 	for _, g := range t.guests { // QEMU's names for the links of a chain come from the volume's name (Blockdev.pm, get_node_name)
-		isAffected := trial.own[g.path] != t.own[g.path] && (t.isRunning(g) || t.data.err != nil)
-		if isAffected && storageOptions(own)["snapshot-as-volume-chain"] == "1" {
+		isAffected := trial.own[g.Path] != t.own[g.Path] && (t.isRunning(g) || t.data.err != nil)
+		if isAffected && StorageOptions(own)["snapshot-as-volume-chain"] == "1" {
 			now := t.asNow(g)
-			return now.id + " is running, and could not manage its snapshots under another name",
-				howto.Step("Shut the guest down on the node", howto.Shell(now.tool()+" shutdown "+now.number))
+			return now.ID + " is running, and could not manage its snapshots under another name",
+				howto.Step("Shut the guest down on the node", howto.Shell(now.Tool()+" shutdown "+now.Number))
 		}
 	}
 	return "", howto.None
@@ -92,51 +92,51 @@ func (t *transfer) findNameObstacle(own, theirs entry) (obstacle string, remedy 
 func (t *transfer) findUserOfPath(directory string) string {
 	mention := regexp.MustCompile(`(?m)^[^#\n].*` + regexp.QuoteMeta(directory) + `([/,\s]|$)`)
 	for _, g := range t.guests {
-		if mention.MatchString(t.own[g.path]) {
-			return t.asNow(g).id
+		if mention.MatchString(t.own[g.Path]) {
+			return t.asNow(g).ID
 		}
 	}
-	for _, file := range []string{storageFile, jobsFile} {
+	for _, file := range []string{StorageFile, JobsFile} {
 		if mention.MatchString(t.own[file]) {
 			return file
 		}
 	}
-	if mention.MatchString(t.data.vzdumpConf) {
+	if mention.MatchString(t.data.VzdumpConf) {
 		return "/etc/vzdump.conf"
 	}
 	return ""
 }
 
 // renameStorage gives a storage the name and the mount point of its twin, wherever t.own has them. It returns the new entry.
-func (t *transfer) renameStorage(own, theirs entry) entry {
-	renamed := own.withID(theirs.id).withValue("path", theirs.text("path"))
+func (t *transfer) renameStorage(own, theirs Entry) Entry {
+	renamed := own.WithID(theirs.ID).WithValue("path", theirs.Text("path"))
 	var storages strings.Builder
-	for _, e := range t.own.entries(storageFile) {
-		if e.id == own.id {
+	for _, e := range t.own.Entries(StorageFile) {
+		if e.ID == own.ID {
 			e = renamed
-		} else if lun, isOnIt := strings.CutPrefix(e.text("base"), own.id+":"); isOnIt {
-			e = e.withValue("base", theirs.id+":"+lun)
+		} else if lun, isOnIt := strings.CutPrefix(e.Text("base"), own.ID+":"); isOnIt {
+			e = e.WithValue("base", theirs.ID+":"+lun)
 		}
-		storages.WriteString(strings.Join(e.lines, "") + "\n\n")
+		storages.WriteString(strings.Join(e.Lines, "") + "\n\n")
 	}
-	t.own[storageFile] = storages.String()
+	t.own[StorageFile] = storages.String()
 
 	newFiles := credentialFiles(renamed)
 	for i, file := range credentialFiles(own) {
 		if content, exists := t.own[file]; exists {
 			delete(t.own, file)
-			if file == cephConfOf(own.id) {
-				content = strings.ReplaceAll(content, cephKeyringOf(own.id), cephKeyringOf(theirs.id))
+			if file == CephConfOf(own.ID) {
+				content = strings.ReplaceAll(content, CephKeyringOf(own.ID), CephKeyringOf(theirs.ID))
 			}
 			t.own[newFiles[i]] = content
 		}
 	}
 	for _, g := range t.guests {
-		t.own[g.path] = withStorageName(t.own[g.path], own.id, theirs.id)
+		t.own[g.Path] = withStorageName(t.own[g.Path], own.ID, theirs.ID)
 	}
-	if t.own.has(jobsFile) {
-		inJobs := regexp.MustCompile(`(?m)(^[ \t]+storage[ \t]+|^[ \t]+fleecing[ \t].*\bstorage=)` + regexp.QuoteMeta(own.id) + `(,|[ \t]*$)`)
-		t.own[jobsFile] = inJobs.ReplaceAllString(t.own[jobsFile], "${1}"+theirs.id+"${2}")
+	if t.own.Has(JobsFile) {
+		inJobs := regexp.MustCompile(`(?m)(^[ \t]+storage[ \t]+|^[ \t]+fleecing[ \t].*\bstorage=)` + regexp.QuoteMeta(own.ID) + `(,|[ \t]*$)`)
+		t.own[JobsFile] = inJobs.ReplaceAllString(t.own[JobsFile], "${1}"+theirs.ID+"${2}")
 	}
 	return renamed
 }
@@ -147,8 +147,8 @@ func withStorageName(config, from, to string) string {
 	inVolumes := strings.NewReplacer(" "+from+":", " "+to+":", "="+from+":", "="+to+":")
 	var renamed strings.Builder
 	for line := range strings.Lines(config) {
-		switch key, value := splitGuestLine(line); {
-		case volumeKey.MatchString(key), key == "hookscript", key == "cicustom":
+		switch key, value := SplitGuestLine(line); {
+		case VolumeKey.MatchString(key), key == "hookscript", key == "cicustom":
 			line = inVolumes.Replace(line)
 		case key == "vmstatestorage" && value == from:
 			line = key + ": " + to + "\n"
@@ -159,23 +159,23 @@ func withStorageName(config, from, to string) string {
 }
 
 // checkSecondName refuses a storage that the cluster has under a name that it could not adopt.
-func (t *transfer) checkSecondName(own entry) {
-	if own.kind == "pbs" { // it has no disks, and each name may have its own key
+func (t *transfer) checkSecondName(own Entry) {
+	if own.Kind == "pbs" { // it has no disks, and each name may have its own key
 		return
 	}
 	for _, theirs := range t.otherNames() {
 		switch {
-		case own.isSamePlace(theirs):
+		case own.IsSamePlace(theirs):
 			obstacle, remedy := t.findNameObstacle(own, theirs)
 			if obstacle == "" { // the join is without --keep-guests
 				obstacle = "only --keep-guests renames storage"
 			}
-			t.refuse(remedy, "the node's storage %s is the same as the cluster's storage %s, but cannot take that name: %s", own.id, theirs.id, obstacle)
-		case own.withValue("server", "").isSamePlace(theirs.withValue("server", "")):
-			t.addHarm(problem.CodeGuests, []string{own.id},
+			t.refuse(remedy, "the node's storage %s is the same as the cluster's storage %s, but cannot take that name: %s", own.ID, theirs.ID, obstacle)
+		case own.WithValue("server", "").IsSamePlace(theirs.WithValue("server", "")):
+			t.addHarm(problem.CodeGuests, []string{own.ID},
 				howto.If("If both are the same server, first give the node's storage the cluster's server"),
 				"storage %s differs from the cluster's storage %s only in its server; two names for one storage can cause the loss of disks",
-				own.id, theirs.id)
+				own.ID, theirs.ID)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func (t *transfer) addNodeFiles() {
 		t.addFiles("its host firewall rules", t.hostFirewall())
 	}
 
-	for _, file := range t.own.files() {
+	for _, file := range t.own.Files() {
 		if name, isACME := strings.CutPrefix(file, op.ACMEDir); isACME && storageID.MatchString(name) {
 			t.addFiles(file, file)
 		}
@@ -25,7 +25,7 @@ func (t *transfer) addNodeFiles() {
 
 // addFiles adds all of the files or none.
 func (t *transfer) addFiles(what string, files ...string) {
-	if slices.ContainsFunc(files, func(file string) bool { return t.own[file] == "" || t.cluster.has(file) }) {
+	if slices.ContainsFunc(files, func(file string) bool { return t.own[file] == "" || t.cluster.Has(file) }) {
 		return
 	}
 	for _, file := range files {
@@ -37,8 +37,8 @@ func (t *transfer) addFiles(what string, files ...string) {
 // hostRulesKeepTheirMeaning is false if the rules need a definition that the cluster lacks, or if they would begin to apply.
 // They could then cut the machine off.
 func (t *transfer) hostRulesKeepTheirMeaning() bool {
-	own, theirs := parseFirewallFile(t.own[clusterFirewall]), parseFirewallFile(t.cluster[clusterFirewall])
-	needed := own.definitionsFor(parseFirewallFile(t.own[t.hostFirewall()]))
-	differs := func(name string) bool { return !own.definesLike(theirs, name) }
-	return (own.isEnabled() || !theirs.isEnabled()) && !slices.ContainsFunc(needed, differs)
+	own, theirs := ParseFirewallFile(t.own[clusterFirewall]), ParseFirewallFile(t.cluster[clusterFirewall])
+	needed := own.DefinitionsFor(ParseFirewallFile(t.own[t.hostFirewall()]))
+	differs := func(name string) bool { return !own.DefinesLike(theirs, name) }
+	return (own.IsEnabled() || !theirs.IsEnabled()) && !slices.ContainsFunc(needed, differs)
 }

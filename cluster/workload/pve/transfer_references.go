@@ -14,7 +14,7 @@ import (
 var pveReference = regexp.MustCompile(`/etc/pve/([^\s,'"]+)`)
 
 // checkReferences refuses a guest that needs something which only the machine's own /etc/pve defines.
-func (t *transfer) checkReferences(g guestFile) {
+func (t *transfer) checkReferences(g GuestFile) {
 	var reported []string
 	refuse := func(what, file string) {
 		if !slices.Contains(reported, what) { // snapshots repeat it
@@ -23,8 +23,8 @@ func (t *transfer) checkReferences(g guestFile) {
 		}
 	}
 	checkEntry := func(what, file, id string) {
-		own, exists := t.own.findEntry(file, id)
-		if theirs, _ := t.cluster.findEntry(file, id); exists && !maps.Equal(own.options(), theirs.options()) {
+		own, exists := t.own.FindEntry(file, id)
+		if theirs, _ := t.cluster.FindEntry(file, id); exists && !maps.Equal(own.Options(), theirs.Options()) {
 			refuse(what+" "+id, file)
 		}
 	}
@@ -35,30 +35,30 @@ func (t *transfer) checkReferences(g guestFile) {
 		}
 	}
 
-	for line := range strings.Lines(t.own[g.path]) {
+	for line := range strings.Lines(t.own[g.Path]) {
 		if strings.HasPrefix(line, "#") {
 			continue
 		}
-		key, value := splitGuestLine(line)
+		key, value := SplitGuestLine(line)
 		switch strings.TrimRight(key, "0123456789") {
 		case "hostpci":
-			checkMapping("pci", option(value, "mapping"))
+			checkMapping("pci", Option(value, "mapping"))
 		case "usb":
-			checkMapping("usb", option(value, "mapping"))
+			checkMapping("usb", Option(value, "mapping"))
 		case "virtiofs":
-			checkMapping("directory", mainOption(value, "dirid"))
+			checkMapping("directory", MainOption(value, "dirid"))
 		case "net":
-			checkEntry("SDN VNet", vnetsFile, option(value, "bridge"))
-			for _, subnet := range t.own.entries(subnetsFile) { // it has the gateway and the range for DHCP
-				if subnet.text("vnet") == option(value, "bridge") {
-					checkEntry("SDN subnet", subnetsFile, subnet.id)
+			checkEntry("SDN VNet", vnetsFile, Option(value, "bridge"))
+			for _, subnet := range t.own.Entries(subnetsFile) { // it has the gateway and the range for DHCP
+				if subnet.Text("vnet") == Option(value, "bridge") {
+					checkEntry("SDN subnet", subnetsFile, subnet.ID)
 				}
 			}
-			if zone := t.changedZoneOf(option(value, "bridge")); zone != "" {
+			if zone := t.changedZoneOf(Option(value, "bridge")); zone != "" {
 				refuse("SDN zone "+zone, zonesFile)
 			}
 		case "cpu":
-			if model, isCustom := strings.CutPrefix(mainOption(value, "cputype"), "custom-"); isCustom {
+			if model, isCustom := strings.CutPrefix(MainOption(value, "cputype"), "custom-"); isCustom {
 				checkEntry("CPU model", "virtual-guest/cpu-models.conf", model)
 			}
 		}
@@ -67,7 +67,7 @@ func (t *transfer) checkReferences(g guestFile) {
 			if rest, isLocal := strings.CutPrefix(file, "local/"); isLocal {
 				file = "nodes/" + t.home + "/" + rest
 			}
-			if t.own.has(file) && t.own[file] != t.cluster[file] {
+			if t.own.Has(file) && t.own[file] != t.cluster[file] {
 				refuse("the file "+match[0], file)
 			}
 		}
@@ -82,33 +82,33 @@ const (
 
 // changedZoneOf returns the zone of a VNet if that has other options in the cluster, or leaves the machine out.
 func (t *transfer) changedZoneOf(bridge string) string {
-	vnet, _ := t.own.findEntry(vnetsFile, bridge)
-	own, exists := t.own.findEntry(zonesFile, vnet.text("zone"))
-	theirs, _ := t.cluster.findEntry(zonesFile, own.id)
-	isSame := maps.Equal(own.withValue("nodes", "").options(), theirs.withValue("nodes", "").options())
-	if !exists || isSame && theirs.isForNode(t.home) {
+	vnet, _ := t.own.FindEntry(vnetsFile, bridge)
+	own, exists := t.own.FindEntry(zonesFile, vnet.Text("zone"))
+	theirs, _ := t.cluster.FindEntry(zonesFile, own.ID)
+	isSame := maps.Equal(own.WithValue("nodes", "").Options(), theirs.WithValue("nodes", "").Options())
+	if !exists || isSame && theirs.IsForNode(t.home) {
 		return ""
 	}
-	return own.id
+	return own.ID
 }
 
-func (t *transfer) refuseReference(g guestFile, what, file string) {
+func (t *transfer) refuseReference(g GuestFile, what, file string) {
 	remedy := fmt.Sprintf("Copy the definition from the node's /etc/pve/%s to the same file on %s, or remove the reference from the guest.",
 		file, t.member)
 	if strings.HasPrefix(file, "sdn/") {
 		remedy = "Create and apply the same SDN zone, VNet and subnets in the cluster, with the node in the zone, or connect the guest to a regular bridge."
 	}
-	t.refuse(howto.Say(remedy), "%s uses %s, which is missing or defined differently in the cluster", t.asNow(g).id, what)
+	t.refuse(howto.Say(remedy), "%s uses %s, which is missing or defined differently in the cluster", t.asNow(g).ID, what)
 }
 
 // hasMapping reports whether a file of resource mappings maps an id on this machine. The head of a section is only its id.
 func (t *transfer) hasMapping(text, id string) bool {
 	section := ""
 	for line := range strings.Lines(text) {
-		match := entryKey.FindStringSubmatch(line)
+		match := EntryKey.FindStringSubmatch(line)
 		if match == nil {
 			section = strings.TrimSpace(line)
-		} else if section == id && match[1] == "map" && option(match[2], "node") == t.home {
+		} else if section == id && match[1] == "map" && Option(match[2], "node") == t.home {
 			return true
 		}
 	}

@@ -16,13 +16,13 @@ import (
 )
 
 // addStorageOf adds the storage that a guest or one of its snapshots uses.
-func (t *transfer) addStorageOf(g guestFile) {
-	c := t.own.guestConfig(g)
-	for _, v := range slices.Concat(c.Volumes, c.snippets) {
-		t.addStorage(v.Storage, v.content)
+func (t *transfer) addStorageOf(g GuestFile) {
+	c := configOf(t.own, g)
+	for _, v := range slices.Concat(c.Volumes, c.Snippets) {
+		t.addStorage(v.Storage, v.Content)
 	}
-	for line := range strings.Lines(t.own[g.path]) {
-		key, value := splitGuestLine(line)
+	for line := range strings.Lines(t.own[g.Path]) {
+		key, value := SplitGuestLine(line)
 		switch id, _, _ := strings.Cut(value, ":"); key {
 		case "hookscript":
 			t.addStorage(id, "snippets")
@@ -37,75 +37,75 @@ var storageID = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
 
 // addStorage makes sure that the machine can still use a storage for a content type in the cluster.
 func (t *transfer) addStorage(id, content string) {
-	own, exists := t.own.findEntry(storageFile, id)
-	if !exists || !storageID.MatchString(id) || !own.isForNode(t.home) {
+	own, exists := t.own.FindEntry(StorageFile, id)
+	if !exists || !storageID.MatchString(id) || !own.IsForNode(t.home) {
 		return // the machine cannot use it now either
 	}
 	if !slices.Contains(t.storages, id) {
 		t.storages = append(t.storages, id)
 		t.mergeStorage(own)
-		base, _, _ := strings.Cut(own.text("base"), ":") // LVM on an iSCSI LUN
+		base, _, _ := strings.Cut(own.Text("base"), ":") // LVM on an iSCSI LUN
 		t.addStorage(base, "")
 	}
 
-	theirs, exists := t.cluster.findEntry(storageFile, id)
-	allowed := splitNodeList(theirs.text("content"))
+	theirs, exists := t.cluster.FindEntry(StorageFile, id)
+	allowed := SplitNodeList(theirs.Text("content"))
 	if !exists || len(allowed) == 0 || len(t.storageDifferences(own, theirs)) > 0 {
 		return
 	}
-	if slices.Contains(splitNodeList(own.text("content")), content) && !slices.Contains(allowed, content) {
-		t.changeList(storageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), content))
+	if slices.Contains(SplitNodeList(own.Text("content")), content) && !slices.Contains(allowed, content) {
+		t.changeList(StorageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), content))
 		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", content, id))
 	}
 }
 
 // keepsStorage reports whether the cluster's entry of a storage differs from the machine's only by allowing more content.
 func (t *transfer) keepsStorage(id string) bool {
-	own, _ := t.own.findEntry(storageFile, id)
-	theirs, exists := t.cluster.findEntry(storageFile, id)
-	dropped := lists.Without(splitNodeList(own.text("content")), splitNodeList(theirs.text("content")))
-	return exists && theirs.isForNode(t.home) && len(dropped) == 0 &&
-		storageContent(own.withValue("content", "")) == storageContent(theirs.withValue("content", ""))
+	own, _ := t.own.FindEntry(StorageFile, id)
+	theirs, exists := t.cluster.FindEntry(StorageFile, id)
+	dropped := lists.Without(SplitNodeList(own.Text("content")), SplitNodeList(theirs.Text("content")))
+	return exists && theirs.IsForNode(t.home) && len(dropped) == 0 &&
+		StorageContent(own.WithValue("content", "")) == StorageContent(theirs.WithValue("content", ""))
 }
 
 // mergeStorage adds a storage for this machine alone, or lets the machine use the cluster's if that is the same.
-func (t *transfer) mergeStorage(own entry) {
-	if (own.kind == "rbd" || own.kind == "cephfs") && own.text("monhost") == "" && t.own["ceph.conf"] != t.cluster["ceph.conf"] {
+func (t *transfer) mergeStorage(own Entry) {
+	if (own.Kind == "rbd" || own.Kind == "cephfs") && own.Text("monhost") == "" && t.own["ceph.conf"] != t.cluster["ceph.conf"] {
 		t.refuse(howto.Step("Move the disks to another storage first"),
-			"storage %s belongs to the node's own Ceph cluster, and that Ceph configuration would be lost", own.id)
+			"storage %s belongs to the node's own Ceph cluster, and that Ceph configuration would be lost", own.ID)
 		return
 	}
-	theirs, exists := t.cluster.findEntry(storageFile, own.id)
+	theirs, exists := t.cluster.FindEntry(StorageFile, own.ID)
 	if !exists {
 		t.checkSecondName(own)
 		t.addCredentials(own)
-		t.addEntry(storageFile, kindStorage, own.withValue("nodes", t.home))
+		t.addEntry(StorageFile, KindStorage, own.WithValue("nodes", t.home))
 		return
 	}
 
 	if differences := t.storageDifferences(own, theirs); len(differences) > 0 {
 		t.refuse(t.howToTellApart(own, theirs),
-			"the cluster already has a different storage named %s (differences: %s)", own.id, strings.Join(differences, ", "))
+			"the cluster already has a different storage named %s (differences: %s)", own.ID, strings.Join(differences, ", "))
 		return
 	}
-	if isTrue(theirs.text("disable")) && !isTrue(own.text("disable")) {
-		t.refuse(howto.Step("On "+t.member+", enable the storage", howto.On(t.member, fmt.Sprintf("pvesm set %s --disable 0", own.id))),
-			"the node's guests require storage %s, which is disabled in the cluster", own.id)
+	if IsTrue(theirs.Text("disable")) && !IsTrue(own.Text("disable")) {
+		t.refuse(howto.Step("On "+t.member+", enable the storage", howto.On(t.member, fmt.Sprintf("pvesm set %s --disable 0", own.ID))),
+			"the node's guests require storage %s, which is disabled in the cluster", own.ID)
 	}
-	if !theirs.isForNode(t.home) {
-		t.addItem(op.ExtendedEntry, storageFile, own.id, "")
-		t.cluster.setEntry(storageFile, theirs.withValue("nodes", theirs.text("nodes")+","+t.home))
-		t.added = append(t.added, kindStorage+" "+own.id)
+	if !theirs.IsForNode(t.home) {
+		t.addItem(op.ExtendedEntry, StorageFile, own.ID, "")
+		t.cluster.SetEntry(StorageFile, theirs.WithValue("nodes", theirs.Text("nodes")+","+t.home))
+		t.added = append(t.added, KindStorage+" "+own.ID)
 	}
 }
 
 // addSpareStorage adds storage that no guest or job needs. It stays behind if it may be in conflict with the cluster's.
-func (t *transfer) addSpareStorage(storages []entry) {
+func (t *transfer) addSpareStorage(storages []Entry) {
 	for _, own := range storages {
 		trial := *t
 		trial.ps, trial.cluster = &problem.Problems{}, maps.Clone(t.cluster)
-		if trial.addStorage(own.id, ""); len(*trial.ps) == 0 {
-			t.addStorage(own.id, "")
+		if trial.addStorage(own.ID, ""); len(*trial.ps) == 0 {
+			t.addStorage(own.ID, "")
 		}
 	}
 }
@@ -114,14 +114,14 @@ func (t *transfer) addSpareStorage(storages []entry) {
 func (t *transfer) restrictLocalStorage() {
 	places := t.places[t.machine.Node]
 	for _, id := range places.missing {
-		e, _ := t.cluster.findEntry(storageFile, id)
-		nodes := splitNodeList(e.text("nodes"))
+		e, _ := t.cluster.FindEntry(StorageFile, id)
+		nodes := SplitNodeList(e.Text("nodes"))
 		if len(nodes) == 0 {
 			nodes = t.allHomes
 		}
 
 		if nodes = lists.Without(nodes, []string{t.home}); len(nodes) > 0 {
-			t.changeList(storageFile, e, "nodes", nodes)
+			t.changeList(StorageFile, e, "nodes", nodes)
 			t.changed = append(t.changed, fmt.Sprintf("restrict storage %s to %s", id, problem.AndList(nodes)))
 		}
 	}
@@ -135,27 +135,27 @@ func (t *transfer) restrictLocalStorage() {
 // isStorageOfOthers reports whether other nodes may have volumes on a storage that the machine brings. Servers have many
 // names, so any shared storage of the same type may be the same.
 func (t *transfer) isStorageOfOthers(id string) bool {
-	own, _ := t.own.findEntry(storageFile, id)
-	others := lists.Filter(t.cluster.entries(storageFile), func(e entry) bool { return e.text("nodes") != t.home })
+	own, _ := t.own.FindEntry(StorageFile, id)
+	others := lists.Filter(t.cluster.Entries(StorageFile), func(e Entry) bool { return e.Text("nodes") != t.home })
 	for name, db := range t.machines {
 		if name != t.machine.Node {
-			others = append(others, db.entries(storageFile)...)
+			others = append(others, db.Entries(StorageFile)...)
 		}
 	}
-	return slices.ContainsFunc(others, func(e entry) bool { return e.id == id || own.isShared() && e.isShared() && e.kind == own.kind })
+	return slices.ContainsFunc(others, func(e Entry) bool { return e.ID == id || own.IsShared() && e.IsShared() && e.Kind == own.Kind })
 }
 
-// isSamePlace reports whether two entries have the same volumes, wherever they are mounted and whoever logs in.
-func (e entry) isSamePlace(other entry) bool {
-	if e.kind != other.kind {
+// IsSamePlace reports whether two entries have the same volumes, wherever they are mounted and whoever logs in.
+func (e Entry) IsSamePlace(other Entry) bool {
+	if e.Kind != other.Kind {
 		return false
 	}
-	a, b := storageLocation(e), storageLocation(other)
+	a, b := StorageLocation(e), StorageLocation(other)
 	ignored := []string{"shared", "mountpoint", "username", "domain", "port", "encryption-key", "master-pubkey"}
 	if directory := e.diskDirectory(); directory != "" && directory == other.diskDirectory() {
 		ignored = append(ignored, "content-dirs", "snapshot-as-volume-chain") // each would list the other's disks
 	}
-	if slices.Contains(shareable, e.kind) {
+	if slices.Contains(Shareable, e.Kind) {
 		ignored = append(ignored, "path")
 	}
 	for _, key := range ignored {
@@ -166,12 +166,12 @@ func (e entry) isSamePlace(other entry) bool {
 }
 
 // diskDirectory returns the subdirectory in which a storage keeps the disks of guests, or "" if it takes none.
-func (e entry) diskDirectory() string {
-	content := splitNodeList(cmp.Or(e.text("content"), "images"))
+func (e Entry) diskDirectory() string {
+	content := SplitNodeList(cmp.Or(e.Text("content"), "images"))
 	if !slices.Contains(content, "images") && !slices.Contains(content, "rootdir") {
 		return ""
 	}
-	for _, override := range splitNodeList(e.text("content-dirs")) {
+	for _, override := range SplitNodeList(e.Text("content-dirs")) {
 		if directory, isForDisks := strings.CutPrefix(override, "images="); isForDisks {
 			return path.Clean(directory)
 		}
@@ -179,15 +179,15 @@ func (e entry) diskDirectory() string {
 	return "images"
 }
 
-// differsInChains reports whether only one of two entries keeps snapshots as volume chains. Proxmox VE cannot change that
+// DiffersInChains reports whether only one of two entries keeps snapshots as volume chains. Proxmox VE cannot change that
 // option, because it would no longer find the existing snapshots.
-func (e entry) differsInChains(other entry) bool {
-	return storageOptions(e)["snapshot-as-volume-chain"] != storageOptions(other)["snapshot-as-volume-chain"]
+func (e Entry) DiffersInChains(other Entry) bool {
+	return StorageOptions(e)["snapshot-as-volume-chain"] != StorageOptions(other)["snapshot-as-volume-chain"]
 }
 
 // howToAlign returns the remedy for two entries of one storage that have different options.
-func howToAlign(own, theirs entry) howto.Remedy {
-	if own.differsInChains(theirs) {
+func howToAlign(own, theirs Entry) howto.Remedy {
+	if own.DiffersInChains(theirs) {
 		return howto.Step("Both are the same storage with different kinds of snapshots, so move the node's disks off it, and remove it from the node")
 	}
 	return howto.Step("Both are the same storage, so give it the cluster's options and credentials in the node's /etc/pve")
@@ -200,11 +200,11 @@ var storageTuning = []string{
 	"nocow", "saferemove", "saferemove_throughput", "saferemove-stepsize",
 }
 
-// storageLocation returns the options that say which storage an entry means.
-func storageLocation(e entry) map[string]string {
-	options := storageOptions(e)
+// StorageLocation returns the options that say which storage an entry means.
+func StorageLocation(e Entry) map[string]string {
+	options := StorageOptions(e)
 	maps.DeleteFunc(options, func(key, _ string) bool { return slices.Contains(storageTuning, key) })
-	if slices.Contains(shareable, e.kind) {
+	if slices.Contains(Shareable, e.Kind) {
 		delete(options, "shared")
 	}
 	for _, key := range []string{"path", "export", "subdir"} {
@@ -219,105 +219,106 @@ func storageLocation(e entry) map[string]string {
 }
 
 // storageDifferences names what shows that two entries of one name are different storage.
-func (t *transfer) storageDifferences(own, theirs entry) []string {
-	if own.kind != theirs.kind {
+func (t *transfer) storageDifferences(own, theirs Entry) []string {
+	if own.Kind != theirs.Kind {
 		return []string{"type"}
 	}
-	a, b := storageLocation(own), storageLocation(theirs)
+	a, b := StorageLocation(own), StorageLocation(theirs)
 	both := maps.Clone(a)
 	maps.Copy(both, b)
 	differences := slices.DeleteFunc(slices.Sorted(maps.Keys(both)), func(key string) bool { return a[key] == b[key] })
-	if slices.ContainsFunc(credentialFiles(own), func(file string) bool { return t.isCredentialDifferent(own.id, file) }) {
+	if slices.ContainsFunc(credentialFiles(own), func(file string) bool { return t.isCredentialDifferent(own.ID, file) }) {
 		differences = append(differences, "credentials")
 	}
 	return differences
 }
 
 // credentialFiles returns where the plugins of pve-storage may keep the secrets of a storage.
-func credentialFiles(e entry) []string {
+func credentialFiles(e Entry) []string {
 	var files []string
 	for _, pattern := range []string{"storage/%s.pw", "storage/%s.enc", "storage/%s.master.pem", "ceph/%s.secret"} {
-		files = append(files, "priv/"+fmt.Sprintf(pattern, e.id))
+		files = append(files, "priv/"+fmt.Sprintf(pattern, e.ID))
 	}
-	files = append(files, cephKeyringOf(e.id), cephConfOf(e.id))
-	if portal := e.text("portal"); e.kind == "zfs" && !strings.ContainsAny(portal, " \t/") {
+	files = append(files, CephKeyringOf(e.ID), CephConfOf(e.ID))
+	if portal := e.Text("portal"); e.Kind == "zfs" && !strings.ContainsAny(portal, " \t/") {
 		files = append(files, "priv/zfs/"+portal+"_id_rsa", "priv/zfs/"+portal+"_id_rsa.pub")
 	}
 	return files
 }
 
-func cephKeyringOf(storage string) string { return "priv/ceph/" + storage + ".keyring" }
+// CephKeyringOf returns the file below /etc/pve that has the key of a Ceph storage.
+func CephKeyringOf(storage string) string { return "priv/ceph/" + storage + ".keyring" }
 
-// cephConfOf returns the file in which QEMU finds the path of an external RBD storage's keyring (CephConfig.pm,
+// CephConfOf returns the file in which QEMU finds the path of an external RBD storage's keyring (CephConfig.pm,
 // ceph_create_configuration).
-func cephConfOf(storage string) string { return "priv/ceph/" + storage + ".conf" }
+func CephConfOf(storage string) string { return "priv/ceph/" + storage + ".conf" }
 
 // isCredentialDifferent reports whether the two sides have different secrets in a file of a storage.
 func (t *transfer) isCredentialDifferent(storage, file string) bool {
-	if !t.own.has(file) && t.own.hasLeft(t.cluster) { // it was deleted when the machine left
+	if !t.own.Has(file) && t.own.HasLeft(t.cluster) { // it was deleted when the machine left
 		return false
 	}
-	if file != cephConfOf(storage) {
+	if file != CephConfOf(storage) {
 		return t.own[file] != t.cluster[file]
 	}
 	// Release 9 writes this much when it first needs the file, so the side that lacks it is no different.
-	generated := "[global] keyring = /etc/pve/" + cephKeyringOf(storage)
+	generated := "[global] keyring = /etc/pve/" + CephKeyringOf(storage)
 	words := func(db Database) string { return cmp.Or(strings.Join(strings.Fields(db[file]), " "), generated) }
 	return words(t.own) != words(t.cluster)
 }
 
-func (t *transfer) addCredentials(own entry) {
+func (t *transfer) addCredentials(own Entry) {
 	for _, file := range credentialFiles(own) {
-		if t.cluster.has(file) && t.isCredentialDifferent(own.id, file) {
-			t.refuse(t.howToSetAside(file), "the cluster has different credentials for storage %s in %s", own.id, file)
+		if t.cluster.Has(file) && t.isCredentialDifferent(own.ID, file) {
+			t.refuse(t.howToSetAside(file), "the cluster has different credentials for storage %s in %s", own.ID, file)
 		}
-		t.copyFile(op.Credential, file, own.id)
+		t.copyFile(op.Credential, file, own.ID)
 	}
 }
 
 // howToTellApart returns the remedy for two entries of one name. A new name is wrong if they are one storage after all.
-func (t *transfer) howToTellApart(own, theirs entry) howto.Remedy {
-	rename := t.howToRenameStorage(own, own.id+"-"+t.home)
+func (t *transfer) howToTellApart(own, theirs Entry) howto.Remedy {
+	rename := t.howToRenameStorage(own, own.ID+"-"+t.home)
 	switch {
-	case own.differsInChains(theirs) && !own.isShared() && !theirs.isShared(): // each has its own disks
-	case own.isSamePlace(theirs) && own.kind != "pbs":
+	case own.DiffersInChains(theirs) && !own.IsShared() && !theirs.IsShared(): // each has its own disks
+	case own.IsSamePlace(theirs) && own.Kind != "pbs":
 		return howToAlign(own, theirs)
-	case own.text("server") != theirs.text("server") && own.withValue("server", theirs.text("server")).isSamePlace(theirs):
+	case own.Text("server") != theirs.Text("server") && own.WithValue("server", theirs.Text("server")).IsSamePlace(theirs):
 		return howto.Join(
-			howto.If("If both are the same server, change it to "+theirs.text("server")+" in the node's /etc/pve/storage.cfg"),
+			howto.If("If both are the same server, change it to "+theirs.Text("server")+" in the node's /etc/pve/storage.cfg"),
 			rename.AsAlternative("Otherwise, "))
 	}
 	return rename
 }
 
 // howToRenameStorage says how a storage of the machine gets another name. Its volumes stay where they are.
-func (t *transfer) howToRenameStorage(own entry, name string) howto.Remedy {
-	if own.id == localStorage {
+func (t *transfer) howToRenameStorage(own Entry, name string) howto.Remedy {
+	if own.ID == LocalStorage {
 		return howto.Step("Use pvesm set local to configure the same options on the node and in the cluster; this storage cannot be renamed")
 	}
-	pattern := regexp.QuoteMeta(own.id)
+	pattern := regexp.QuoteMeta(own.ID)
 	inGuests := fmt.Sprintf(`sed -i -E 's/([ =])%s:/\1%s:/g; s/(storage:?[ =])%[1]s(,|$)/\1%[2]s\2/'`, pattern, name)
 	files := "$(find /etc/pve/nodes/" + t.home + "/ -name '[0-9]*.conf')"
-	if t.own[jobsFile] != "" {
-		files += " /etc/pve/" + jobsFile
+	if t.own[JobsFile] != "" {
+		files += " /etc/pve/" + JobsFile
 	}
 	copies := "" // credentials go by the name, and pvesm remove deletes them
 	for _, file := range credentialFiles(own) {
-		if t.own.has(file) && !strings.HasPrefix(file, "priv/zfs/") {
-			copies += fmt.Sprintf("cp /etc/pve/%s /etc/pve/%s/%s && ", file, path.Dir(file), name+strings.TrimPrefix(path.Base(file), own.id))
+		if t.own.Has(file) && !strings.HasPrefix(file, "priv/zfs/") {
+			copies += fmt.Sprintf("cp /etc/pve/%s /etc/pve/%s/%s && ", file, path.Dir(file), name+strings.TrimPrefix(path.Base(file), own.ID))
 		}
 	}
-	if t.own.has(cephConfOf(own.id)) {
+	if t.own.Has(CephConfOf(own.ID)) {
 		copies += fmt.Sprintf("sed -i 's|%s|%s|' /etc/pve/%s && ",
-			strings.ReplaceAll(cephKeyringOf(own.id), ".", `\.`), cephKeyringOf(name), cephConfOf(name))
+			strings.ReplaceAll(CephKeyringOf(own.ID), ".", `\.`), CephKeyringOf(name), CephConfOf(name))
 	}
-	inStorage := fmt.Sprintf(`sed -i -E 's/^%s: %s$/%[1]s: %[3]s/; s/^(\s+base\s+)%[2]s:/\1%[3]s:/'`, own.kind, pattern, name)
+	inStorage := fmt.Sprintf(`sed -i -E 's/^%s: %s$/%[1]s: %[3]s/; s/^(\s+base\s+)%[2]s:/\1%[3]s:/'`, own.Kind, pattern, name)
 	rename := fmt.Sprintf("%s%s /etc/pve/storage.cfg && %s %s", copies, inStorage, inGuests, files)
-	if slices.Contains(shareable, own.kind) && own.text("path") != "" {
+	if slices.Contains(Shareable, own.Kind) && own.Text("path") != "" {
 		return howto.Join(
 			howto.Step("Shut down the guests that use the storage"),
 			howto.Step("On the node, rename the storage", howto.Shell(rename)),
-			howto.Step(fmt.Sprintf("Then set its path to /mnt/pve/%s in storage.cfg, and unmount %s", name, own.text("path"))))
+			howto.Step(fmt.Sprintf("Then set its path to /mnt/pve/%s in storage.cfg, and unmount %s", name, own.Text("path"))))
 	}
 	return howto.Step("On the node, rename the storage (guests can keep running)", howto.Shell(rename))
 }
