@@ -15,7 +15,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/migration"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/internal/howto"
 )
 
@@ -46,7 +47,7 @@ type addRun struct {
 	// What the planner needs besides the facts.
 	key       []byte
 	handover  pacemaker.Handover
-	databases pve.Databases
+	databases transfer.Databases
 
 	keyRefusal problem.Problems // why there is no key; it is reported with the planner's refusals
 }
@@ -149,7 +150,7 @@ func (r *addRun) readWorkloads(ctx context.Context) (err error) {
 		return err
 	}
 
-	r.databases = pve.ReadForJoin(ctx, v, r.task.Facts, r.nodes)
+	r.databases = transfer.ReadForJoin(ctx, v, r.task.Facts, r.nodes)
 	return nil
 }
 
@@ -167,7 +168,7 @@ func (r *addRun) plan(ctx context.Context) error {
 
 // checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
 func (r *addRun) checkSSHPorts(ctx context.Context) error {
-	pve.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, r.task.View, r.task.Facts, r.nodes)
+	migration.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, r.task.View, r.task.Facts, r.nodes)
 	return nil
 }
 

@@ -17,7 +17,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -118,7 +118,7 @@ func (c *Client) restore(
 	if r.Handover, err = pacemaker.ReadSavedHandover(ctx, r.Backup, saved, t.Facts, nodes); err != nil {
 		return err
 	}
-	r.Databases = pve.ReadForRestore(ctx, r.Backup, t.Facts, nodes)
+	r.Databases = transfer.ReadForRestore(ctx, r.Backup, t.Facts, nodes)
 
 	machines := prepare.ForCorosync(t.Facts, nodes)
 	machines.FollowBackup(r.Backup, r.HasArbiter())

@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/internal/howto"
 )
 
@@ -112,10 +112,10 @@ func (c *Client) changeLink(
 }
 
 // SetMigration changes how Proxmox VE migrates guests, and returns the new settings.
-func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s pve.MigrationSpec) (*Task, pve.Migration, error) {
-	var after pve.Migration
+func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s migration.MigrationSpec) (*Task, migration.Migration, error) {
+	var after migration.Migration
 	t, err := c.changeBy(ctx, seeds, func(v *view.View) (p *node.Plan, err error) {
-		p, after, err = pve.PlanMigration(s, v)
+		p, after, err = migration.PlanMigration(s, v)
 		return p, err
 	})
 	return t, after, err

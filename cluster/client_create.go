@@ -11,7 +11,8 @@ import (
 	"clusterctl/cluster/change/prepare"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/migration"
+	"clusterctl/cluster/workload/pve/transfer"
 )
 
 // Create creates a cluster. The nodes of the request get the names that the machines
@@ -92,7 +93,7 @@ func (r *createRun) makeKey(context.Context) (err error) {
 
 // readWorkloads reads the Proxmox VE databases of the machines.
 func (r *createRun) readWorkloads(ctx context.Context) error {
-	databases := pve.ReadForJoin(ctx, nil, r.task.Facts, r.nodes)
+	databases := transfer.ReadForJoin(ctx, nil, r.task.Facts, r.nodes)
 	r.spec.Databases = databases
 	return nil
 }
@@ -107,7 +108,7 @@ func (r *createRun) plan(ctx context.Context) error {
 
 // checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
 func (r *createRun) checkSSHPorts(ctx context.Context) error {
-	pve.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, nil, r.task.Facts, r.nodes)
+	migration.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, nil, r.task.Facts, r.nodes)
 	return nil
 }
 

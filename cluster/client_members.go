@@ -7,7 +7,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/howto"
 )
 
@@ -92,7 +92,7 @@ func (c *Client) Drain(ctx context.Context, seeds []node.PlanNode, s planner.Ser
 		return c.drainOffline(ctx, seeds, s)
 	}
 	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
-		guests, err := pve.ReadInventory(ctx, v, nodes)
+		guests, err := guest.ReadInventory(ctx, v, nodes)
 		if err != nil {
 			return nil, err
 		}
@@ -137,7 +137,7 @@ func (c *Client) confirmRecoveries(ctx context.Context, t *Task, nodes map[strin
 	}
 
 	planned := t.Plan.Recoveries
-	t.Plan.Recoveries = pve.ConfirmRecoveries(planned, f.PVE)
+	t.Plan.Recoveries = guest.ConfirmRecoveries(planned, f.PVE)
 	for i, g := range t.Plan.Recoveries {
 		if g != planned[i] {
 			t.Plan.Notes.AddUndone(problem.CodeGuests, g.From, howto.None, "%s was not recovered: %s", g.ID, g.Reason)

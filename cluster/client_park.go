@@ -8,14 +8,14 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 )
 
 // Park takes nodes out of service for long: they are drained, lose their votes, and corosync does not start there any more.
 // No other call connects to them, except Delete and Separate, and Start, which brings them back.
 func (c *Client) Park(ctx context.Context, seeds []node.PlanNode, s planner.ParkSpec) (*Task, error) {
 	return c.Change(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
-		guests, err := pve.ReadInventory(ctx, v, nodes)
+		guests, err := guest.ReadInventory(ctx, v, nodes)
 		if err != nil {
 			return nil, err
 		}

@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/internal/cli"
 )
 
@@ -52,11 +52,11 @@ func (o *migrationShowOptions) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	m, problems, err := pve.CurrentMigration(v)
+	m, problems, err := migration.CurrentMigration(v)
 	if err != nil {
 		return err
 	}
-	addrs, wrong := pve.MigrationAddrs(v, m.Network)
+	addrs, wrong := migration.MigrationAddrs(v, m.Network)
 	for i := range wrong { // guests of other nodes can still move
 		wrong[i].Severity = problem.Warning
 	}
@@ -92,7 +92,7 @@ func (o *migrationShowOptions) run(c *cobra.Command, _ []string) error {
 type migrationSetOptions struct {
 	ui     *console
 	runner *taskRunner
-	spec   pve.MigrationSpec
+	spec   migration.MigrationSpec
 }
 
 func migrationSetCmd(sh *shared) *cobra.Command {
@@ -126,7 +126,7 @@ func (o *migrationSetOptions) run(c *cobra.Command, _ []string) error {
 		return err
 	}
 
-	var now pve.Migration
+	var now migration.Migration
 	t, err := callCluster(c.Context(), o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (t *cluster.Task, err error) {
 		t, now, err = c.SetMigration(ctx, seeds, o.spec)
 		return t, err

@@ -16,7 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/script"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/ssh"
 )
 
@@ -119,7 +119,7 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 		}
 	}
 	datacenter := r.Optional("datacenter", "read datacenter.cfg", 1) // it need not exist
-	s.Migration, _ = netip.ParsePrefix(pve.ParseDatacenter([]byte(datacenter)).ReadMigration().Network)
+	s.Migration, _ = netip.ParsePrefix(migration.ParseDatacenter([]byte(datacenter)).ReadMigration().Network)
 	s.filter = node.ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...))
 	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(r.Text("links", "ip link"))
 	s.parseInterfaces([]byte(text("interfaces")))

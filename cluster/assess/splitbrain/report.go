@@ -13,7 +13,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -190,7 +190,7 @@ func guestsOn(side *view.View, unread []string) []string {
 		}
 	}
 
-	ha := pve.ReadHA(side)
+	ha := ha.ReadHA(side)
 	for _, name := range names {
 		for _, g := range ha.GuestsOn(name) {
 			_, number, _ := strings.Cut(g.ID, ":")

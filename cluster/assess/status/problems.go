@@ -16,6 +16,8 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
@@ -234,8 +236,8 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 		if !v.IsQuorate() {
 			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
 		}
-		if v.IsQuorate() && pve.HasUnmanagedGuestsOn(v, n.Name) {
-			p.SetRemedy(howto.Join(p.Remedy, pve.HowToRecoverGuests(n.Name)))
+		if v.IsQuorate() && guest.HasUnmanagedGuestsOn(v, n.Name) {
+			p.SetRemedy(howto.Join(p.Remedy, guest.HowToRecoverGuests(n.Name)))
 		}
 		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf(remove, howto.Tool("delnode", "--offline", n.Name))))
 	}
@@ -336,7 +338,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		if !n.Facts.Knows(node.PartPmxcfs) {
 			continue
 		}
-		pve.HAResets(ps, n.Facts, n.Name)
+		ha.HAResets(ps, n.Facts, n.Name)
 		if n.Facts.PVE != nil && view.IsActive(n) {
 			diagnosePmxcfs(ps, v, n)
 		}
@@ -377,9 +379,9 @@ func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 	p := n.Facts.PVE
 	switch {
 	case !pve.CheckConf(v, ps, n):
-	case pve.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
+	case ha.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
 		remedy := howto.Step("Start the HA services", howto.Tool("start", n.Name))
-		if !n.Facts.Units[pve.LrmUnit].Enabled || !n.Facts.Units[pve.CrmUnit].Enabled {
+		if !n.Facts.Units[ha.LrmUnit].Enabled || !n.Facts.Units[ha.CrmUnit].Enabled {
 			remedy = howto.Step("Enable and start the HA services", view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm"))
 		}
 		ps.Warn(problem.CodeHAOff, n.Name, remedy, "the HA services are not running, so HA is not monitoring the guests on this node")

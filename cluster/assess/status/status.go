@@ -16,6 +16,8 @@ import (
 	"clusterctl/cluster/workload/ceph"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/text"
 	"clusterctl/quorum"
@@ -185,12 +187,12 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 	if len(ofClients) > 0 {
 		s.Quorum.Survives = 0
 	}
-	haState := pve.ReadHA(v)
+	haState := ha.ReadHA(v)
 	s.addHA(v, haState)
-	pve.DiagnoseHA(&ofClients, v, haState)
+	ha.DiagnoseHA(&ofClients, v, haState)
 	pve.DiagnoseMissedStarts(&ofClients, v)
 	if s.Quorum.Survives > 0 {
-		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), pve.FindCaveat(v))
+		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), guest.FindCaveat(v))
 	}
 	pacemaker.Diagnose(&ofClients, v)
 	ofClients = append(ofClients, ceph.FindHeldOSDs(v)...)
@@ -300,17 +302,17 @@ func isDrained(v *view.View, n *view.Node) bool {
 	case f.Pacemaker != nil:
 		return (f.IsDrained || f.IsDrainedByHand) && pacemaker.IsInStandby(n)
 	case f.PVE != nil:
-		return f.IsDrainedByHand || len(pve.WantedBack(f)) > 0 || f.IsDrained && pve.ReadHA(v).IsInMaintenance(n.Name)
+		return f.IsDrainedByHand || len(guest.WantedBack(f)) > 0 || f.IsDrained && ha.ReadHA(v).IsInMaintenance(n.Name)
 	}
 	return n.Facts.IsDrainedByHand
 }
 
 // HA is the state of Proxmox VE's HA manager.
 type HA struct {
-	Master   string      `json:"master"`
-	Disarmed string      `json:"disarmed"` // freeze or ignore; "": it is armed
-	Nodes    []HANode    `json:"nodes"`
-	Guests   []pve.Guest `json:"guests"`
+	Master   string     `json:"master"`
+	Disarmed string     `json:"disarmed"` // freeze or ignore; "": it is armed
+	Nodes    []HANode   `json:"nodes"`
+	Guests   []ha.Guest `json:"guests"`
 }
 
 // HANode is a node as HA sees it.
@@ -324,11 +326,11 @@ type HANode struct {
 }
 
 // addHA adds the state of HA, if this is Proxmox VE.
-func (s *Status) addHA(v *view.View, haState pve.HAState) {
+func (s *Status) addHA(v *view.View, haState ha.HAState) {
 	if haState.Master == "" {
 		return
 	}
-	s.HA = &HA{Master: haState.Master, Disarmed: haState.Disarm, Nodes: []HANode{}, Guests: append([]pve.Guest{}, haState.Guests...)}
+	s.HA = &HA{Master: haState.Master, Disarmed: haState.Disarm, Nodes: []HANode{}, Guests: append([]ha.Guest{}, haState.Guests...)}
 	for _, name := range v.Names() {
 		n := HANode{Name: name, State: haState.Nodes[name].State, Maintenance: haState.IsInMaintenance(name), Drained: haState.IsDrained(name)}
 		if n.State == "" {

@@ -11,17 +11,17 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/howto"
 )
 
 // readGuests returns the guests of Proxmox VE if any of the stops affects them, and nil otherwise.
-func readGuests(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) (*pve.Site, error) {
+func readGuests(ctx context.Context, v *view.View, stops []risk.Stop, nodes map[string]node.Node) (*guest.Site, error) {
 	if !v.IsPVE() || !slices.ContainsFunc(stops, isAboutMachines) {
 		return nil, nil
 	}
-	inventory, err := pve.ReadInventory(ctx, v, nodes)
-	return pve.NewSite(v, inventory), err
+	inventory, err := guest.ReadInventory(ctx, v, nodes)
+	return guest.NewSite(v, inventory), err
 }
 
 // leavesGuestsAlone reports whether all guests keep running where they are, including those of HA.
@@ -57,7 +57,7 @@ func (j *judge) judgeGuests() {
 }
 
 // judgeMigrations records what could go wrong with the guests that move.
-func (j *judge) judgeMigrations(site *pve.Site, forecast pve.Forecast) {
+func (j *judge) judgeMigrations(site *guest.Site, forecast guest.Forecast) {
 	for _, p := range forecast.Uncertainties {
 		if p.Severity == problem.Error {
 			j.addHarm([]string{risk.LackOfMemory}, acceptedAs(problem.CodeMemory, p.Node, p))
@@ -126,7 +126,7 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 		return checkReturnsOfHA(ctx, v, act.Nodes, nodes)
 	}
 
-	inventory, err := pve.ReadInventory(ctx, v, nodes)
+	inventory, err := guest.ReadInventory(ctx, v, nodes)
 	if err != nil {
 		return err
 	}
@@ -157,15 +157,15 @@ func checkGuestReturns(ctx context.Context, v *view.View, act node.Act, nodes ma
 // checkReturnsOfHA checks the guests that HA would move back to the undrained nodes. It reads the inventory only if
 // a VM is among them: a container restarts when it moves, so a different processor does it no harm.
 func checkReturnsOfHA(ctx context.Context, v *view.View, undrained []string, nodes map[string]node.Node) (err error) {
-	var inventory pve.Inventory
-	if pve.MayHAReturnAVM(v, undrained) {
-		inventory, err = pve.ReadInventory(ctx, v, nodes)
+	var inventory guest.Inventory
+	if guest.MayHAReturnAVM(v, undrained) {
+		inventory, err = guest.ReadInventory(ctx, v, nodes)
 		if err != nil {
 			return err
 		}
 	}
 
 	var ps problem.Problems
-	pve.CheckReturnsOfHA(&ps, v, undrained, inventory)
+	guest.CheckReturnsOfHA(&ps, v, undrained, inventory)
 	return ps.Err()
 }

@@ -6,13 +6,14 @@ import (
 
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/lists"
 )
 
 // judgeHA judges how Proxmox VE's HA and replication handle the moves of a forecast.
 // It returns the forecast without the guests that HA does not try to move.
-func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
+func (j *judge) judgeHA(site *guest.Site, forecast guest.Forecast) guest.Forecast {
 	isShutdown := j.stop.Purpose == risk.Shutdown
 	isLeftToPolicy := isShutdown && !j.stop.Migrate
 
@@ -33,14 +34,14 @@ func (j *judge) judgeHA(site *pve.Site, forecast pve.Forecast) pve.Forecast {
 
 // judgeStayingHAGuests adds an outage for the HA guests of each node that goes down without a drain.
 // It returns the forecast for the guests outside HA.
-func (j *judge) judgeStayingHAGuests(site *pve.Site, forecast pve.Forecast, reason string) pve.Forecast {
-	isRunning := func(g pve.Guest) bool {
+func (j *judge) judgeStayingHAGuests(site *guest.Site, forecast guest.Forecast, reason string) guest.Forecast {
+	isRunning := func(g ha.Guest) bool {
 		isSame := func(other risk.Guest) bool { return other.ID == g.ID }
 		return g.State == "started" || slices.ContainsFunc(forecast.Guests, isSame)
 	}
 
 	for _, name := range j.stop.Nodes {
-		ids := pve.GuestIDs(lists.Filter(site.HA.GuestsOn(name), isRunning))
+		ids := ha.GuestIDs(lists.Filter(site.HA.GuestsOn(name), isRunning))
 		if len(ids) > 0 {
 			j.addOutage(ids, problem.CodeGuests, name,
 				howToDrain(name),
@@ -49,5 +50,5 @@ func (j *judge) judgeStayingHAGuests(site *pve.Site, forecast pve.Forecast, reas
 	}
 
 	outsideHA := lists.Filter(forecast.Guests, func(g risk.Guest) bool { return !g.IsHA })
-	return pve.Forecast{Guests: outsideHA}
+	return guest.Forecast{Guests: outsideHA}
 }

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -87,14 +88,14 @@ func withUndoFirst(err error) error {
 func (r *Rechecker) checkRunsAsBefore(v *view.View, p *node.Plan, s node.Step) error {
 	var stopped problem.Problems
 	pacemaker.WarnOfStoppedSince(&stopped, v, p.Pacemaker)
-	pve.WarnOfStoppedSince(&stopped, v, s.Compares.Guests)
+	ha.WarnOfStoppedSince(&stopped, v, s.Compares.Guests)
 	for _, warning := range stopped {
 		r.warnOnce(p, warning)
 	}
 
 	var ps problem.Problems
 	pacemaker.CheckRunsAsBefore(&ps, v, p.Pacemaker)
-	pve.CheckRunsAsBefore(&ps, v, s.Compares.Guests)
+	ha.CheckRunsAsBefore(&ps, v, s.Compares.Guests)
 	if s.Compares.AreUnfrozen {
 		pve.CheckUnfrozen(&ps, v, s.Compares.Guests)
 	}

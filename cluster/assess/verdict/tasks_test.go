@@ -12,7 +12,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/test/clustertest"
 )
 
@@ -159,7 +159,7 @@ func TestARestartStopsHAAgainAfterTheVerdictAndBeforeTheVotesAreCounted(t *testi
 
 func TestHAIsStoppedAgainIfItsStateCannotBeRead(t *testing.T) {
 	s := newGuestSite(t, "vm:100", "memory: 16", false)
-	if err := s.Machine("n2").Start(pve.CrmUnit); err != nil {
+	if err := s.Machine("n2").Start(ha.CrmUnit); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -168,7 +168,7 @@ func TestHAIsStoppedAgainIfItsStateCannotBeRead(t *testing.T) {
 	}{{"{}", nil}, {"{", []string{"n2"}}} {
 		s.share("ha/manager_status", c.status)
 		v := s.View(t)
-		if got := pve.NodesThatMayArm(&view.View{Conf: v.Conf, Nodes: v.Nodes}, []string{"n2"}); !slices.Equal(got, c.want) {
+		if got := ha.NodesThatMayArm(&view.View{Conf: v.Conf, Nodes: v.Nodes}, []string{"n2"}); !slices.Equal(got, c.want) {
 			t.Errorf("%q: got %q", c.status, got)
 		}
 	}

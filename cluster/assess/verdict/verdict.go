@@ -15,7 +15,8 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
@@ -54,7 +55,7 @@ type Outage struct {
 type Evidence struct {
 	Resources pacemaker.Forecast
 	Machines  Machines
-	Guests    *pve.Site
+	Guests    *guest.Site
 	Accepted  *risk.Accepted
 
 	BootNetworks map[string]bootnet.Config // by node
@@ -314,7 +315,7 @@ func (j *judge) judgeSkippedMembers() {
 // judgeFencing refuses a stop after which Pacemaker, sbd, dlm or Proxmox VE's watchdog would reset any node.
 func (j *judge) judgeFencing(n *view.Node) {
 	j.check(func(ps *problem.Problems) {
-		pve.CheckHAStop(j.v, ps, n)
+		ha.CheckHAStop(j.v, ps, n)
 		j.checkPacemakerFencing(ps, n)
 	})
 }
@@ -379,7 +380,7 @@ func (j *judge) judgeRejoining(n *view.Node) {
 func (j *judge) judgeRemoval(n *view.Node) {
 	if j.stop.Purpose == risk.Leave && !j.stop.IsWholeCluster {
 		pacemaker.CheckResourcesLeave(&j.Refusals, j.v, n, j.stop.Force)
-		pve.CheckNoHAGuests(&j.Refusals, j.v, n)
+		ha.CheckNoHAGuests(&j.Refusals, j.v, n)
 	}
 }
 
@@ -397,18 +398,18 @@ func (j *judge) judgeDrain(n *view.Node) {
 	}
 
 	// If no guest moves, it is enough that the state of HA can be read.
-	haState := pve.ReadHA(j.v)
+	haState := ha.ReadHA(j.v)
 	if leavesGuestsAlone(j.stop) && haState.Err == nil {
 		return
 	}
-	isDrainedByHA := !j.stop.IsWholeCluster && len(haState.Guests) > 0 && n.Facts.Units[pve.LrmUnit].Running()
+	isDrainedByHA := !j.stop.IsWholeCluster && len(haState.Guests) > 0 && n.Facts.Units[ha.LrmUnit].Running()
 	if p := j.v.PartitionOf(n); isDrainedByHA && (p == nil || !p.IsQuorate()) {
 		remedy := howto.Join(howto.Step("To find out how to restore quorum, run", howto.Tool("doctor")),
 			howto.OrIf("If the node has to go down now, shut it down with its guests", view.CommandOnNode(n, "systemctl poweroff")))
 		j.Refusals.Add(problem.CodeNotQuorate, n.Name, remedy,
 			"HA cannot put the node in maintenance mode, because the node is not in a quorate partition")
 	}
-	j.check(func(ps *problem.Problems) { pve.CheckDrain(ps, haState, n.Name, j.stop.Nodes) })
+	j.check(func(ps *problem.Problems) { ha.CheckDrain(ps, haState, n.Name, j.stop.Nodes) })
 }
 
 // judgeResources turns the forecast of Pacemaker's scheduler into refusals and outages.
@@ -461,9 +462,9 @@ var howToRepairForecast = howto.Step("Make sure that crm_simulate --live-check w
 
 // judgeMoves finds resources and guests that are moving right now.
 func (j *judge) judgeMoves() {
-	if moving := pve.ReadHA(j.v).Moving(); len(moving) > 0 {
+	if moving := ha.ReadHA(j.v).Moving(); len(moving) > 0 {
 		j.Delays.Add(problem.CodeHAGuest, "", howto.Step("Wait for HA to finish moving the guests"),
-			"HA is moving %s", problem.AndList(pve.GuestIDs(moving)))
+			"HA is moving %s", problem.AndList(ha.GuestIDs(moving)))
 	}
 
 	for _, f := range j.v.ReachedFacts() {
@@ -478,7 +479,7 @@ func (j *judge) judgeMoves() {
 // CheckQuorumLoss refuses to let members lose quorum if something would then fence or reset them.
 func CheckQuorumLoss(ps *problem.Problems, members []*view.Node) {
 	for _, n := range members {
-		pve.CheckHAWatchdog(ps, n.Facts, n.Name)
+		ha.CheckHAWatchdog(ps, n.Facts, n.Name)
 		pacemaker.CheckQuorumLoss(ps, n)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/node/script"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
@@ -89,7 +89,7 @@ type arbiterHome struct {
 
 // findArbiterHome searches the members for the arbiter's IP address, and then the guests for its MAC address.
 // guests may be nil.
-func (c *cluster) findArbiterHome(guests *pve.Site) (home arbiterHome) {
+func (c *cluster) findArbiterHome(guests *guest.Site) (home arbiterHome) {
 	r := c.bestRoute()
 
 	isArbiter := func(a netip.Prefix) bool { return a.Addr() == r.arbiter.Addr() }

@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -142,7 +142,7 @@ type evidence struct {
 	pacemaker *pacemaker.Losses
 	moving    problem.Problems
 	arbiter   arbiterHome
-	guests    *pve.Site        // nil: the nodes are not Proxmox VE
+	guests    *guest.Site      // nil: the nodes are not Proxmox VE
 	machines  verdict.Machines // on Proxmox VE, those that fail
 	bootRisks []risk.Risk      // what happens when nodes that have failed boot again
 }
@@ -154,11 +154,11 @@ func (c *cluster) readEvidence(
 	sides, dead := c.sidesAndDeadNodes(failures)
 
 	if c.v.IsPVE() {
-		inventory, err := pve.ReadInventoryForFailures(ctx, c.v, nodes)
+		inventory, err := guest.ReadInventoryForFailures(ctx, c.v, nodes)
 		if err != nil {
 			return known, err
 		}
-		known.guests = pve.NewSite(c.v, inventory)
+		known.guests = guest.NewSite(c.v, inventory)
 
 		known.machines, err = verdict.ReadLostMachines(ctx, c.v, dead, nodes)
 		if err != nil {
@@ -189,10 +189,10 @@ func (c *cluster) sidesAndDeadNodes(failures []Failure) (sides []risk.Side, dead
 				dead = append(dead, f.Nodes)
 			}
 		case Split:
-			dead = append(dead, pve.FindResets(c.v, left))
+			dead = append(dead, guest.FindResets(c.v, left))
 		default:
 			// The list of single failures covers each node anyway.
-			reset := pve.FindResets(c.v, left)
+			reset := guest.FindResets(c.v, left)
 			if len(failures) == 1 && len(reset) > 0 {
 				dead = append(dead, reset)
 			}

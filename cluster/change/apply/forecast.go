@@ -21,7 +21,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -277,7 +277,7 @@ func (f *forecaster) planCreate(ctx context.Context, p *Plan) (err error) {
 	}
 	p.Create = f.File.CreateSpec(f.newcomers)
 	s := p.Create
-	s.Databases = pve.ReadForJoin(ctx, nil, f.newcomers, f.nodes)
+	s.Databases = transfer.ReadForJoin(ctx, nil, f.newcomers, f.nodes)
 	s.Nodes = f.withOwnNames(s.Nodes)
 	planFor := func(facts []*node.Facts) (*node.Plan, error) { return planner.Create(s, facts, key) }
 	if err := f.planJoining(ctx, p, planFor); err != nil {
@@ -301,7 +301,7 @@ func (f *forecaster) planAdd(ctx context.Context, p *Plan, c *desired.Comparison
 		return err
 	}
 	s := p.Add
-	s.Databases = pve.ReadForJoin(ctx, f.view, f.newcomers, f.nodes)
+	s.Databases = transfer.ReadForJoin(ctx, f.view, f.newcomers, f.nodes)
 	s.Nodes = f.withOwnNames(s.Nodes)
 	handover, err := pacemaker.ReadHandover(ctx, f.view, f.newcomers, f.nodes)
 	if err != nil {

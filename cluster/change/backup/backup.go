@@ -21,7 +21,7 @@ import (
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
@@ -163,7 +163,7 @@ func compareCIBs(a, b *source) int {
 
 // readPVE adds /etc/pve of a node to files.
 func readPVE(ctx context.Context, n node.Node, files map[string][]byte) error {
-	db, err := pve.ReadDatabase(ctx, n)
+	db, err := pmxcfs.ReadDatabase(ctx, n)
 	for name, content := range db {
 		files[backupfile.PVEDir+name] = []byte(content)
 	}

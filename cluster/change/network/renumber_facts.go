@@ -18,7 +18,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/script"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/ssh"
 )
 
@@ -36,7 +36,7 @@ type AddressUses struct {
 	mounts                 []mount
 	routes                 []string     // as ip prints them
 	monitors               []netip.Addr // what Ceph's configuration binds monitors to
-	firewall               pve.Firewall
+	firewall               pveconf.Firewall
 	boot                   map[string]node.Section // see machine.Boot
 	err                    error                   // why this is incomplete
 }
@@ -150,7 +150,7 @@ func ParseAddressUses(out []byte) AddressUses {
 	for words := range netcheck.RowsOf(r.Text("routes", "list routes with ip"), 3) {
 		uses.routes = append(uses.routes, strings.Join(words, " "))
 	}
-	uses.firewall = pve.ParseFirewall(r.Text("cluster.fw", "read cluster.fw"), r.Text("host.fw", "read host.fw"))
+	uses.firewall = pveconf.ParseFirewall(r.Text("cluster.fw", "read cluster.fw"), r.Text("host.fw", "read host.fw"))
 	uses.err = cmp.Or(err, r.Err())
 	return uses
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -41,7 +41,7 @@ func (r *renumbering) lockedOutOf(n *Host) (missing []string) {
 		return nil
 	}
 	allows := func(from netip.Addr, to netip.Prefix, port int) bool {
-		return firewall.Allows(pve.Connection{From: from, To: to, Device: own.device, Port: port})
+		return firewall.Allows(pveconf.Connection{From: from, To: to, Device: own.device, Port: port})
 	}
 	for i := range r.Networks {
 		peer := r.managementMove(&r.Networks[i])

@@ -19,7 +19,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -40,7 +40,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 		}
 		var checks []node.Op
 		if len(group[0].touched) > 0 && slices.Contains(atRisk, group[0].Node) {
-			checks = pve.WatchdogCheckOps(v)
+			checks = ha.WatchdogCheckOps(v)
 		}
 		try, keep := trialSteps(v, i+1, trials, confirm, checks...)
 		phase := "reconfigure the network on " + problem.NamesOrCount(try.Do.Nodes)

@@ -12,7 +12,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/lists"
 )
 
@@ -83,14 +83,14 @@ func (b builder) reviveAct() node.Act {
 }
 
 func (b builder) usesHA(n *view.Node) bool {
-	return b.v.IsPVE() && len(pve.ReadHA(b.v).Guests) > 0 && n.Facts.Units[pve.LrmUnit].Running()
+	return b.v.IsPVE() && len(ha.ReadHA(b.v).Guests) > 0 && n.Facts.Units[ha.LrmUnit].Running()
 }
 
 // stopHA releases the watchdogs of Proxmox VE. Where corosync keeps running, only an update needs that: the HA master holds
 // the watchdog even in maintenance mode, and packages restart corosync and pmxcfs.
 func (b builder) stopHA() []node.Step {
 	if !b.keepsCorosync() {
-		return pve.StopHA(b.v, b.Nodes, b.outdated())
+		return ha.StopHA(b.v, b.Nodes, b.outdated())
 	}
 	if ops := b.stopMasterOps(); len(ops) > 0 {
 		return []node.Step{b.step("ha-crm", node.ClassPrepare, "stop pve-ha-crm on %s", ops...)}
@@ -104,10 +104,10 @@ func (b builder) stopHAAgain() []node.Step {
 	if b.keepsCorosync() || b.GivesUpVotes() && !b.IsWholeCluster {
 		return nil
 	}
-	if b.Nodes = pve.NodesThatMayArm(b.v, b.Nodes); len(b.Nodes) == 0 {
+	if b.Nodes = ha.NodesThatMayArm(b.v, b.Nodes); len(b.Nodes) == 0 {
 		return nil
 	}
-	step := b.step("ha-off", node.ClassPrepare, "make sure that HA is still stopped on %s", pve.ReleaseWatchdogOps(b.v)...)
+	step := b.step("ha-off", node.ClassPrepare, "make sure that HA is still stopped on %s", ha.ReleaseWatchdogOps(b.v)...)
 	if b.IsTurn && b.Purpose != risk.Disconnect { // the verdict may wait, and HA should be off before the votes are counted
 		step.StopToRecheck = b.stopToRecheck()
 	}
@@ -115,11 +115,11 @@ func (b builder) stopHAAgain() []node.Step {
 }
 
 func (b builder) stopMasterOps() []node.Op {
-	runsMaster := func(n *view.Node) bool { return n.Facts.Units[pve.CrmUnit].Running() }
+	runsMaster := func(n *view.Node) bool { return n.Facts.Units[ha.CrmUnit].Running() }
 	if !b.Updates || len(b.nodesWhere(runsMaster)) == 0 {
 		return nil
 	}
-	return []node.Op{op.StopHAService(pve.CrmUnit)}
+	return []node.Op{op.StopHAService(ha.CrmUnit)}
 }
 
 // pacemakerNodes returns the nodes on which Pacemaker stops. In maintenance mode it fences nobody, so it may be disconnected.
@@ -228,15 +228,15 @@ func (b builder) stopCorosyncOps() []node.Op {
 	case b.Purpose == risk.Park:
 		return b.parkOps()
 	case b.Purpose == risk.Leave && b.IsWholeCluster:
-		return append(pve.WatchdogCheckOps(b.v), forGood...)
+		return append(ha.WatchdogCheckOps(b.v), forGood...)
 	case b.Purpose == risk.Leave:
-		return slices.Concat(pve.VacancyCheckOps(b.v, b.Nodes), pve.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
+		return slices.Concat(ha.VacancyCheckOps(b.v, b.Nodes), ha.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
 	case b.pauses() && len(b.pacemakerNodes()) > 0:
 		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
-	case b.IsTurn && len(pve.NodesThatMayArm(b.v, b.Nodes)) > 0: // the node may also reboot after stopHAAgain; the others keep quorum
-		return append(pve.ReleaseWatchdogOps(b.v), op.StopUnit("corosync"))
+	case b.IsTurn && len(ha.NodesThatMayArm(b.v, b.Nodes)) > 0: // the node may also reboot after stopHAAgain; the others keep quorum
+		return append(ha.ReleaseWatchdogOps(b.v), op.StopUnit("corosync"))
 	}
-	return append(pve.WatchdogCheckOps(b.v), op.StopUnit("corosync"))
+	return append(ha.WatchdogCheckOps(b.v), op.StopUnit("corosync"))
 }
 
 // reviveCorosyncActs undo stopCorosync. They start the quorum device too, and leave Pacemaker to the undo of its own step.
@@ -333,8 +333,8 @@ func MachineStep(v *view.View, r Request, format string, ops ...node.Op) node.St
 // HA and Pacemaker stop on all nodes before corosync does on any: they cannot stop without quorum. The last act
 // stops HA once more, in case a node reboots in between.
 func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
-	first := pve.StopAgainOps(v, nodes)
-	last := node.ActOn(nodes, slices.Concat(first, pve.WatchdogCheckOps(v), ops)...)
+	first := ha.StopAgainOps(v, nodes)
+	last := node.ActOn(nodes, slices.Concat(first, ha.WatchdogCheckOps(v), ops)...)
 	if len(pacemaker.RunningOn(v, nodes)) > 0 {
 		first = append(slices.Clone(first), op.StopUnit(pacemaker.Unit))
 	}

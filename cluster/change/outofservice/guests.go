@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/lists"
 )
 
@@ -19,7 +19,7 @@ import (
 
 // tendsGuests reports whether guests outside HA may be moved or shut down.
 func (b builder) tendsGuests() bool {
-	return b.Drains() && (!b.SparesMachine || b.Migrate) && b.v.IsQuorate() && pve.HasGuests(b.v)
+	return b.Drains() && (!b.SparesMachine || b.Migrate) && b.v.IsQuorate() && guest.HasGuests(b.v)
 }
 
 func (b builder) guestsWhere(is func(risk.Guest) bool) []risk.Guest {
@@ -41,7 +41,7 @@ func (b builder) noteGuests() []node.Step {
 	if !b.tendsGuests() {
 		return nil
 	}
-	visitors := b.guestsWhere(func(g risk.Guest) bool { return g.IsMigrated() && pve.IsDisplacedFromOther(b.v, g.From, g.ID) })
+	visitors := b.guestsWhere(func(g risk.Guest) bool { return g.IsMigrated() && guest.IsDisplacedFromOther(b.v, g.From, g.ID) })
 	note := b.guarded(b.step("guests", node.ClassPrepare, "set up guest tracking on %s", op.AdoptGuests(guestIDs(visitors))))
 	note.Undo = b.ownUndo(append([]node.Act{b.reviveAct()}, b.returnActs()...)...)
 	return view.InPhase(note.What, b.awaitTasks("tasks"), note)
@@ -175,10 +175,10 @@ func (b builder) returnActs() []node.Act {
 // recovered, because only undrain saves the disks that its migration would overwrite.
 func (b builder) returnDisplaced() []node.Step {
 	n := b.v.Node(b.Nodes[0])
-	if !pve.WantsGuestsBack(n) {
+	if !guest.WantsGuestsBack(n) {
 		return nil
 	}
-	return b.returnGuests(lists.Without(n.Facts.PVE.Displaced, pve.RecoveredFrom(b.v, n.Name)))
+	return b.returnGuests(lists.Without(n.Facts.PVE.Displaced, guest.RecoveredFrom(b.v, n.Name)))
 }
 
 // returnAllGuests is returnDisplaced, and includes the guests that were recovered while the node was down.
@@ -190,18 +190,18 @@ func (b builder) returnAllGuests() []node.Step {
 
 	claim := b.step("claim", node.ClassPrepare, "prepare %s for the return of its recovered guests", op.ClaimRecovered(f.PVE.Recovered))
 	forget := b.step("recovered", node.ClassPrepare, "finish the recovery of the guests of %s", op.ForgetRecovered(f.PVE.Recovered))
-	return slices.Concat([]node.Step{claim}, b.returnGuests(pve.WantedBack(f)), []node.Step{forget})
+	return slices.Concat([]node.Step{claim}, b.returnGuests(guest.WantedBack(f)), []node.Step{forget})
 }
 
 func (b builder) returnGuests(wanted []string) []node.Step {
-	away, stayed := pve.Displaced(b.v, b.v.Node(b.Nodes[0]), wanted), wanted
+	away, stayed := guest.Displaced(b.v, b.v.Node(b.Nodes[0]), wanted), wanted
 	for _, name := range slices.Sorted(maps.Keys(away)) {
 		stayed = lists.Without(stayed, away[name])
 		if b.v.FindByName(name) < 0 || b.v.Node(name).Facts == nil {
 			delete(away, name)
 		}
 	}
-	b.Parallel = cmp.Or(b.Parallel, pve.NewSite(b.v, nil).MaxWorkers())
+	b.Parallel = cmp.Or(b.Parallel, guest.NewSite(b.v, nil).MaxWorkers())
 	steps := b.returnSteps(stayed, away, op.RunDisplacedGuests())
 	if len(away) == 0 {
 		return steps

@@ -9,14 +9,14 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/lists"
 )
 
 // The units that do not start on a parked node: those that come with corosync, and those that bring work.
 var (
 	membershipUnits = []string{"corosync", companion.QdeviceUnit, "sbd"}
-	workUnits       = []string{pacemaker.Unit, "dlm", pve.CrmUnit, pve.LrmUnit}
+	workUnits       = []string{pacemaker.Unit, "dlm", ha.CrmUnit, ha.LrmUnit}
 )
 
 // HoldOp returns the operation that keeps the cluster's services from starting on nodes.
@@ -62,7 +62,7 @@ func ReleaseLeftSteps(v *view.View, names []string) []node.Step {
 // parkOps hold the services first, so that a reboot at any later moment leaves them off. Then they stop all again,
 // because the node may have rebooted since its Pacemaker or HA was stopped.
 func (b builder) parkOps() []node.Op {
-	return slices.Concat([]node.Op{HoldOp(b.v, b.Nodes)}, pve.ReleaseWatchdogOps(b.v), StopUnitsOps(b.v))
+	return slices.Concat([]node.Op{HoldOp(b.v, b.Nodes)}, ha.ReleaseWatchdogOps(b.v), StopUnitsOps(b.v))
 }
 
 // unparkActs undo parkOps. revive starts corosync.

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/lists"
 )
 
@@ -227,11 +228,11 @@ func (b builder) awaitPmxcfs() []node.Step {
 func (b builder) startHA() []node.Step {
 	switch {
 	case b.Purpose == risk.Start:
-		return pve.StartHAWhereOff(b.v, b.Nodes)
+		return ha.StartHAWhereOff(b.v, b.Nodes)
 	case b.keepsCorosync():
 		return nil
 	}
-	return pve.RestartHA(b.v, b.Nodes)
+	return ha.RestartHA(b.v, b.Nodes)
 }
 
 // undrain lets the work return, and waits for it.
@@ -250,7 +251,7 @@ func (b builder) endOwnDrain(n *view.Node) []node.Step {
 	switch {
 	case !b.usesHA(n) && !pacemaker.Runs(n.Facts):
 		return nil
-	case pacemaker.IsInStandby(n) || pve.ReadHA(b.v).IsInMaintenance(n.Name):
+	case pacemaker.IsInStandby(n) || ha.ReadHA(b.v).IsInMaintenance(n.Name):
 		format = "keep %s drained, as it was before this operation"
 	case b.usesHA(n):
 		format = "take %s out of maintenance mode"
@@ -267,7 +268,7 @@ func (b builder) endEarlierDrain() []node.Step {
 	isDrained := func(n *view.Node) bool { return n.Facts.IsDrained }
 	drained := b.nodesWhere(isDrained)
 	steps := append(b.endDrainOf(drained, op.ByAnyOperation), b.eachNode(builder.returnDisplaced)...)
-	if len(drained) > 0 && b.v.IsPVE() && len(pve.ReadHA(b.v).Guests) > 0 {
+	if len(drained) > 0 && b.v.IsPVE() && len(ha.ReadHA(b.v).Guests) > 0 {
 		b.Nodes = drained
 		steps = append(steps, b.awaitHAGuests())
 	}
@@ -298,7 +299,7 @@ func (b builder) endDrainOf(nodes []string, whose op.Drainer) []node.Step {
 func (b builder) endAnyDrain() []node.Step {
 	n := b.v.Node(b.Nodes[0])
 	var steps, wait []node.Step
-	if n.Facts.IsDrained || pacemaker.IsInStandby(n) || pve.ReadHA(b.v).IsInMaintenance(n.Name) {
+	if n.Facts.IsDrained || pacemaker.IsInStandby(n) || ha.ReadHA(b.v).IsInMaintenance(n.Name) {
 		steps = b.endDrainOf(b.Nodes, op.ByAnybody)
 	}
 	switch {
@@ -322,7 +323,7 @@ func (b builder) endAnyDrain() []node.Step {
 // reset while the run was paused.
 func (b builder) reviveOps() []node.Op {
 	var ops []node.Op
-	for _, unit := range []string{"corosync", companion.QdeviceUnit, pacemaker.Unit, pve.CrmUnit, pve.LrmUnit} {
+	for _, unit := range []string{"corosync", companion.QdeviceUnit, pacemaker.Unit, ha.CrmUnit, ha.LrmUnit} {
 		if b.v.Node(b.Nodes[0]).Facts.Units[unit].Running() {
 			ops = append(ops, op.StartUnitIfItRan(unit))
 		}
@@ -341,7 +342,7 @@ func (b builder) rollback() []node.Act {
 			node.ActOn(b.Nodes, op.Undrain(op.ByThisOperation)),
 		}, b.haltActs(), b.returnActs(), b.dropSpareVoteActs())
 	case b.UndoRestarts:
-		ops := append(pve.StopAgainOps(b.v, b.Nodes), op.RestartAfter(b.stepID("stop"), "corosync"))
+		ops := append(ha.StopAgainOps(b.v, b.Nodes), op.RestartAfter(b.stepID("stop"), "corosync"))
 		restart := node.Act{Nodes: b.Nodes, Ops: ops, Postcondition: b.Undone, Leave: b.ids()}
 		return slices.Concat(migrationActs(b.v, b.Nodes), b.withSpareVote(restart), pacemaker.ReviveActs(b.v, b.pacemakerNodes(), true))
 	}
@@ -372,7 +373,7 @@ func CompareSteps(v *view.View) []node.Step {
 	step := node.Step{
 		ID: "compare", What: "compare the workloads with those that ran before", Class: node.ClassPrepare, Compares: &risk.Work{},
 	}
-	on, guests := pacemaker.Contact(v), pve.GuestIDs(pve.ReadHA(v).Started())
+	on, guests := pacemaker.Contact(v), ha.GuestIDs(ha.ReadHA(v).Started())
 	switch members := node.MemberNames(v.RunningMembers(nil)); {
 	case !v.IsQuorate():
 		return nil

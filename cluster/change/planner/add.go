@@ -14,6 +14,8 @@ import (
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -29,7 +31,7 @@ type AddSpec struct {
 	KeepGuests bool     // the machines bring their guests of Proxmox VE, with their storage and backup jobs
 	GuestIDs   []string // with KeepGuests, new ids for guests whose ids are taken: each is "OLD=NEW" or "auto"
 
-	Databases pve.Databases // of pmxcfs, which the Client reads for Add to compare
+	Databases transfer.Databases // of pmxcfs, which the Client reads for Add to compare
 }
 
 // Names returns the names that the nodes have to resolve before Add.
@@ -328,7 +330,7 @@ func (a *adding) planStart(nodes []corosyncconf.Node, undo []node.Act, votesFoll
 // startCompanions plans that the companions start on the new nodes, now and at boot, as on the members.
 func (a *adding) startCompanions() error {
 	a.roll.addSteps(companion.AfterJoin(&a.plan.Notes, a.join)...)
-	a.plan.Steps = pve.ThenArrive(a.join, a.plan.Steps)
+	a.plan.Steps = transfer.ThenArrive(a.join, a.plan.Steps)
 	if a.v.HasDevice() && slices.Contains(a.join.OffAtBoot, companion.QdeviceUnit) {
 		warnOfDisabledDevice(&a.plan.Notes, node.MemberNames(a.join.Added))
 	}
@@ -367,14 +369,14 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	names := view.LabelsOf(nodes)
 	withoutDatabase := lists.Filter(names, func(name string) bool { return !pve.HasOldDatabase(a.join, name) })
 	undo := slices.Concat(
-		pve.StopFirstOps(a.join, names), // a node that restarts meanwhile starts corosync on its own
+		ha.StopFirstOps(a.join, names), // a node that restarts meanwhile starts corosync on its own
 		pacemaker.DropReceivedCIB(a.join, names),
 		[]node.Op{op.RestoreFile(node.KeyPath), op.RestoreFile(node.ConfPath), op.ResetUnit("corosync")},
 	)
 	step := node.Step{ID: a.roll.stepID("prepare"),
 		What: "copy the cluster configuration to " + problem.AndList(names) + " and validate it", Class: node.ClassPrepare,
 		Do:    node.Act{Nodes: names},
-		Undo:  append([]node.Act{node.ActOn(names, undo...)}, pve.RestartActs(a.join, withoutDatabase)...),
+		Undo:  append([]node.Act{node.ActOn(names, undo...)}, ha.RestartActs(a.join, withoutDatabase)...),
 		Phase: "copy the cluster configuration to " + problem.AndList(names),
 	}
 	if a.key != nil {
@@ -412,7 +414,7 @@ func (a *adding) stopActs(nodes []corosyncconf.Node) []node.Act {
 	gone := a.roll.confIsLoaded(a.roll.conf)
 	gone.Version = 0
 	gone.Gone = idsOf(nodes)
-	return []node.Act{{Nodes: names, Ops: append(pve.StopFirstOps(a.join, names), outofservice.StopUnitsOps(a.v)...), Postcondition: gone}}
+	return []node.Act{{Nodes: names, Ops: append(ha.StopFirstOps(a.join, names), outofservice.StopUnitsOps(a.v)...), Postcondition: gone}}
 }
 
 // guardedStop returns stop for nodes that have votes, as with last_man_standing. The rollback starts

@@ -13,6 +13,8 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/corosyncconf"
 )
 
@@ -41,7 +43,7 @@ type CreateSpec struct {
 
 	edit func(*corosyncconf.File) error // see WithEdit
 
-	Databases pve.Databases // of pmxcfs, which the Client reads for Create to compare
+	Databases transfer.Databases // of pmxcfs, which the Client reads for Create to compare
 
 	// adaptToPVE sets this.
 	isLikePvecm bool // corosync.conf has the keys that the tools of Proxmox VE read, and no comments
@@ -99,7 +101,7 @@ func beginCreate(s CreateSpec, facts []*node.Facts) (founding, error) {
 		machine.WarnOfSharedNICs(&ps, n, facts[i])
 	}
 
-	pve.CheckFirstToken(&ps, conf, facts)
+	ha.CheckFirstToken(&ps, conf, facts)
 	s.checkFoundingVotes(&ps, facts, conf.Config())
 	if err := ps.Err(); err != nil {
 		return founding{}, err
@@ -242,5 +244,5 @@ func (f founding) startCompanions() []node.Step {
 	}
 
 	steps := companion.JoinCluster(f.join, f.names, "", f.plan.ConfFile(f.conf))
-	return pve.ThenArrive(f.join, append(steps, companion.AfterJoin(&f.plan.Notes, f.join)...))
+	return transfer.ThenArrive(f.join, append(steps, companion.AfterJoin(&f.plan.Notes, f.join)...))
 }

@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -266,7 +266,7 @@ func (s *CreateSpec) adaptToPVE(ps *problem.Problems, facts []*node.Facts) {
 	}
 	s.isLikePvecm = true
 	// With corosync's default, the token timeout of more than 30 nodes is so long that HA's watchdogs may fire.
-	s.TokenCoefficient = cmp.Or(s.TokenCoefficient, new(pve.TokenCoefficient))
+	s.TokenCoefficient = cmp.Or(s.TokenCoefficient, new(ha.TokenCoefficient))
 	if s.NoStart {
 		ps.Add(problem.CodeBadOption, "", howto.Step("Omit --no-start"),
 			"--no-start is not supported on Proxmox VE: pmxcfs needs corosync running to import the configuration")

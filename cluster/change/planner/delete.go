@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -285,7 +286,7 @@ func (d *deleting) cleanUp() error {
 	isQuorate := len(d.roll.members) > 0 && d.roll.plannedTally().Quorate
 	steps = append(steps, pve.PlanRevocation(d.v, d.plan, view.NamesOf(d.leaving()), isQuorate, d.spec.Force)...)
 	if isQuorate {
-		steps = append(steps, pve.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
+		steps = append(steps, guest.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
 	}
 	steps = slices.Concat(steps, d.sides.ClusterSteps(), d.sides.EndReplicationSteps(d.plan),
 		d.sides.SecretsSteps(), pacemaker.SecretsSteps(d.leaving()))
@@ -547,7 +548,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	for _, n := range nodes {
 		undo := append(undoLockOutOps(d.v, d.restoreConfOp(n)), restoreState...)
 
-		if pve.WantsGuestsBack(n) { // it would claim them if it joined again
+		if guest.WantsGuestsBack(n) { // it would claim them if it joined again
 			aside := op.MoveAside(op.DisplacedPath)
 			aside.Node = n.Name
 			step.Do.Ops = append(step.Do.Ops, aside)

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -222,7 +223,7 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 	for _, n := range leaving {
 		if n.Facts == nil {
 			remedy := howto.Step(fmt.Sprintf("Delete %s and %s on the node before reconnecting it to this network", node.ConfPath, node.KeyPath))
-			if commands := pve.HowToLeaveByHand(v); commands != "" {
+			if commands := pmxcfs.HowToLeaveByHand(v); commands != "" {
 				remedy = howto.Join(
 					howto.Step("Before reconnecting the node to this network, run these commands on it", howto.Shell(commands)),
 					howto.Step("Before the node's next boot, remove any guests that now belong to other nodes from its /etc/pve/local directory"),

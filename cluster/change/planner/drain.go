@@ -7,12 +7,12 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/howto"
 )
 
 // Drain plans to move all work away from nodes. They stay members.
-func Drain(s ServiceSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
+func Drain(s ServiceSpec, v *view.View, guests guest.Inventory) (*node.Plan, error) {
 	var ps problem.Problems
 	s.Migrate = true
 	p, stop := beginDrain(&ps, s, v, risk.Drain, "drain")
@@ -20,7 +20,7 @@ func Drain(s ServiceSpec, v *view.View, guests pve.Inventory) (*node.Plan, error
 		return nil, err
 	}
 
-	stop = pve.NewSite(v, guests).Place(stop, nil)
+	stop = guest.NewSite(v, guests).Place(stop, nil)
 	verdict.Add(&ps, v, p, stop)
 	if err := ps.Err(); err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func Drain(s ServiceSpec, v *view.View, guests pve.Inventory) (*node.Plan, error
 func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
 	p, stop := beginDrain(&ps, s, v, risk.Undrain, "undrain")
-	pve.CheckReturnsOfHA(&ps, v, stop.Nodes, nil)
+	guest.CheckReturnsOfHA(&ps, v, stop.Nodes, nil)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func Undrain(s ServiceSpec, v *view.View) (*node.Plan, error) {
 // checkReturnOfGuests is for a start, which ends any drain that the admin has not asked for.
 func checkReturnOfGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 	if n.Facts.IsDrained && !n.Facts.IsDrainedByHand {
-		pve.CheckReturnsOfHA(ps, v, []string{n.Name}, nil)
+		guest.CheckReturnsOfHA(ps, v, []string{n.Name}, nil)
 	}
 }
 
@@ -65,9 +65,9 @@ func beginDrain(
 	}
 
 	for _, n := range chosen {
-		if purpose == risk.Drain && v.StateOf(n) == view.Unreachable && pve.HasUnmanagedGuestsOn(v, n.Name) {
+		if purpose == risk.Drain && v.StateOf(n) == view.Unreachable && guest.HasUnmanagedGuestsOn(v, n.Name) {
 			offline := view.NodeProblem(n.Name, n.Err)
-			offline.SetRemedy(howto.Join(offline.Remedy, pve.HowToRecoverGuests(n.Name)))
+			offline.SetRemedy(howto.Join(offline.Remedy, guest.HowToRecoverGuests(n.Name)))
 			*ps = append(*ps, offline)
 			continue
 		}

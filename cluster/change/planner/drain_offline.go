@@ -11,7 +11,8 @@ import (
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -21,13 +22,13 @@ import (
 type Dial func(context.Context, node.PlanNode) error
 
 // ReadLostNodes returns what DrainOffline needs. It refuses unless the cluster has quorum, and none of the nodes shows a sign of life.
-func ReadLostNodes(ctx context.Context, s ServiceSpec, v *view.View, nodes map[string]node.Node, dial Dial) (*pve.LostNodes, error) {
+func ReadLostNodes(ctx context.Context, s ServiceSpec, v *view.View, nodes map[string]node.Node, dial Dial) (*guest.LostNodes, error) {
 	names, err := chooseLostNodes(s, v)
 	if err != nil {
 		return nil, err
 	}
 
-	lost, err := pve.ReadLostNodes(ctx, v, nodes, names)
+	lost, err := guest.ReadLostNodes(ctx, v, nodes, names)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +68,7 @@ func chooseLostNodes(s ServiceSpec, v *view.View) ([]string, error) {
 	for _, name := range names {
 		if n := v.Node(name); n != nil {
 			checkLost(&ps, v, n)
-		} else if v.FindParked(name) != nil || !pve.HasGuestsOn(v, name) {
+		} else if v.FindParked(name) != nil || !guest.HasGuestsOn(v, name) {
 			v.RefuseUnknownNode(&ps, name)
 		}
 	}
@@ -126,14 +127,14 @@ func checkMembersCanRecover(ps *problem.Problems, v *view.View) {
 	if ps.Err() == nil && v.PVEMember() == nil {
 		ps.Add(problem.CodePmxcfs, "", howToSeeStatus(), "cannot read /etc/pve on any member")
 	}
-	if err := pve.ReadHA(v).Err; err != nil {
+	if err := ha.ReadHA(v).Err; err != nil {
 		ps.Add(problem.CodeHAGuest, "", howto.Step("Check HA on any member", howto.OnAny("ha-manager status")),
 			"cannot tell which guests are managed by HA: %v", err)
 	}
 }
 
 // loginsOf returns the addresses at which clusterctl itself looks for a lost node.
-func loginsOf(v *view.View, lost pve.LostNode) []string {
+func loginsOf(v *view.View, lost guest.LostNode) []string {
 	logins := []string{lost.Name}
 	if n := v.Node(lost.Name); n != nil {
 		logins = slices.Clone(n.Reach.Addresses)
@@ -148,10 +149,10 @@ func loginsOf(v *view.View, lost pve.LostNode) []string {
 //  3. Remove their replication jobs to the nodes, and the volumes that they leave there. From here on nothing is undone.
 //  4. Start the guests.
 //  5. Wait for HA to recover its own guests.
-func DrainOffline(s ServiceSpec, v *view.View, lost *pve.LostNodes) (*node.Plan, error) {
+func DrainOffline(s ServiceSpec, v *view.View, lost *guest.LostNodes) (*node.Plan, error) {
 	var ps problem.Problems
-	fates := lost.PlaceGuests(pve.RecoveryOptions{To: s.To, FromReplica: s.FromReplica})
-	pve.WarnOfRecovery(&ps, fates, s.NoOutage)
+	fates := lost.PlaceGuests(guest.RecoveryOptions{To: s.To, FromReplica: s.FromReplica})
+	guest.WarnOfRecovery(&ps, fates, s.NoOutage)
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}
@@ -163,7 +164,7 @@ func DrainOffline(s ServiceSpec, v *view.View, lost *pve.LostNodes) (*node.Plan,
 		p.Recoveries = append(p.Recoveries, g.Recovery)
 	}
 
-	if moved := lists.Filter(fates, pve.RecoveredGuest.IsMoved); len(moved) > 0 {
+	if moved := lists.Filter(fates, guest.RecoveredGuest.IsMoved); len(moved) > 0 {
 		for _, n := range lost.Nodes {
 			warnOfLostNode(&ps, v, n, guestsFrom(moved, n.Name))
 		}
@@ -176,11 +177,11 @@ func DrainOffline(s ServiceSpec, v *view.View, lost *pve.LostNodes) (*node.Plan,
 	return p, nil
 }
 
-func guestsFrom(guests []pve.RecoveredGuest, name string) []pve.RecoveredGuest {
-	return lists.Filter(guests, func(g pve.RecoveredGuest) bool { return g.From == name })
+func guestsFrom(guests []guest.RecoveredGuest, name string) []guest.RecoveredGuest {
+	return lists.Filter(guests, func(g guest.RecoveredGuest) bool { return g.From == name })
 }
 
-func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved []pve.RecoveredGuest) {
+func warnOfLostNode(ps *problem.Problems, v *view.View, lost guest.LostNode, moved []guest.RecoveredGuest) {
 	if len(moved) == 0 {
 		return
 	}
@@ -193,7 +194,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 		warnOfLeftVolumes(ps, v, g)
 	}
 
-	replicated := pve.RecoveredIDs(lists.Filter(moved, func(g pve.RecoveredGuest) bool { return g.Way == risk.FromReplica }))
+	replicated := guest.RecoveredIDs(lists.Filter(moved, func(g guest.RecoveredGuest) bool { return g.Way == risk.FromReplica }))
 	if len(replicated) == 0 {
 		return
 	}
@@ -208,7 +209,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost pve.LostNode, moved
 		"%s will lose all changes made since the last replication", problem.AndList(replicated))
 }
 
-func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g pve.RecoveredGuest) {
+func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g guest.RecoveredGuest) {
 	if len(g.LeftVolumes) == 0 {
 		return
 	}
@@ -235,19 +236,19 @@ func warnOfReturnWithQuorum(ps *problem.Problems, v *view.View) {
 	}
 }
 
-func planDownCheck(v *view.View, lost *pve.LostNodes, moved []pve.RecoveredGuest) node.Step {
+func planDownCheck(v *view.View, lost *guest.LostNodes, moved []guest.RecoveredGuest) node.Step {
 	var names []string
 	check := node.Act{Nodes: v.WritableMembers()}
 	for _, n := range lost.Nodes {
 		names = append(names, n.Name)
 		check.Ops = append(check.Ops, op.CheckNodeDown(op.LostNode{
-			Name: n.Name, Addresses: n.Addresses, Logins: loginsOf(v, n), Guests: pve.RecoveredIDs(guestsFrom(moved, n.Name)),
+			Name: n.Name, Addresses: n.Addresses, Logins: loginsOf(v, n), Guests: guest.RecoveredIDs(guestsFrom(moved, n.Name)),
 		}))
 	}
 	return node.Step{ID: "down", What: "check that there is still no response from " + problem.AndList(names), Class: node.ClassPrepare, Do: check}
 }
 
-func planGuestMoves(v *view.View, moved []pve.RecoveredGuest) node.Step {
+func planGuestMoves(v *view.View, moved []guest.RecoveredGuest) node.Step {
 	targets := slices.Sorted(maps.Keys(idsByTarget(moved)))
 	move := node.Act{Nodes: targets}
 	// Without quorum the guests cannot be moved back, and an open operation would block the commands that restore it.
@@ -263,12 +264,12 @@ func planGuestMoves(v *view.View, moved []pve.RecoveredGuest) node.Step {
 	}
 }
 
-func recoveryOf(v *view.View, g pve.RecoveredGuest) op.GuestRecovery {
+func recoveryOf(v *view.View, g guest.RecoveredGuest) op.GuestRecovery {
 	return op.GuestRecovery{Guest: g.ID, From: g.From, HomeID: homeID(v, g), Starts: g.Starts, Job: g.Job, Datasets: g.Datasets}
 }
 
-func planDetachment(v *view.View, moved []pve.RecoveredGuest) []node.Step {
-	tied := lists.Filter(moved, func(g pve.RecoveredGuest) bool { return g.RemovedJob != "" || len(g.LeftVolumes) > 0 })
+func planDetachment(v *view.View, moved []guest.RecoveredGuest) []node.Step {
+	tied := lists.Filter(moved, func(g guest.RecoveredGuest) bool { return g.RemovedJob != "" || len(g.LeftVolumes) > 0 })
 	if len(tied) == 0 {
 		return nil
 	}
@@ -279,19 +280,19 @@ func planDetachment(v *view.View, moved []pve.RecoveredGuest) []node.Step {
 	}
 	return []node.Step{{
 		ID: "detach", Class: node.ClassPrepare, Do: detach,
-		What: "set aside the replication jobs and volumes that tie " + text.ShortList(pve.RecoveredIDs(tied)) + " to a failed node",
+		What: "set aside the replication jobs and volumes that tie " + text.ShortList(guest.RecoveredIDs(tied)) + " to a failed node",
 	}}
 }
 
 // homeID returns the id of a guest's lost node, or 0 if that has been removed.
-func homeID(v *view.View, g pve.RecoveredGuest) node.ID {
+func homeID(v *view.View, g guest.RecoveredGuest) node.ID {
 	if n := v.Node(g.From); n != nil && n.Conf != nil {
 		return n.Conf.ID
 	}
 	return 0
 }
 
-func idsByTarget(guests []pve.RecoveredGuest) map[string][]string {
+func idsByTarget(guests []guest.RecoveredGuest) map[string][]string {
 	ids := map[string][]string{}
 	for _, g := range guests {
 		ids[g.To] = append(ids[g.To], g.ID)
@@ -299,8 +300,8 @@ func idsByTarget(guests []pve.RecoveredGuest) map[string][]string {
 	return ids
 }
 
-func planGuestStarts(moved []pve.RecoveredGuest) []node.Step {
-	ids := idsByTarget(lists.Filter(moved, func(g pve.RecoveredGuest) bool { return g.Starts }))
+func planGuestStarts(moved []guest.RecoveredGuest) []node.Step {
+	ids := idsByTarget(lists.Filter(moved, func(g guest.RecoveredGuest) bool { return g.Starts }))
 	if len(ids) == 0 {
 		return nil
 	}
@@ -313,8 +314,8 @@ func planGuestStarts(moved []pve.RecoveredGuest) []node.Step {
 }
 
 // planRelease drops the receipts of guests that have no node to return to.
-func planRelease(v *view.View, moved []pve.RecoveredGuest) []node.Step {
-	if !slices.ContainsFunc(moved, func(g pve.RecoveredGuest) bool { return homeID(v, g) == 0 }) {
+func planRelease(v *view.View, moved []guest.RecoveredGuest) []node.Step {
+	if !slices.ContainsFunc(moved, func(g guest.RecoveredGuest) bool { return homeID(v, g) == 0 }) {
 		return nil
 	}
 	return []node.Step{{
@@ -323,8 +324,8 @@ func planRelease(v *view.View, moved []pve.RecoveredGuest) []node.Step {
 	}}
 }
 
-func planWaitForHA(v *view.View, fates []pve.RecoveredGuest) []node.Step {
-	ids := pve.RecoveredIDs(lists.Filter(fates, func(g pve.RecoveredGuest) bool { return g.Way == risk.ByHA && g.Starts }))
+func planWaitForHA(v *view.View, fates []guest.RecoveredGuest) []node.Step {
+	ids := guest.RecoveredIDs(lists.Filter(fates, func(g guest.RecoveredGuest) bool { return g.Way == risk.ByHA && g.Starts }))
 	if len(ids) == 0 {
 		return nil
 	}

@@ -11,7 +11,8 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -34,7 +35,7 @@ type ParkSpec struct {
 // rules, also with two voters or a quorum device, and no other plan needs to know of parked nodes. But
 // they keep their files, their entries move to another section of corosync.conf, and their services are
 // held in place of being disabled.
-func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
+func Park(s ParkSpec, v *view.View, guests guest.Inventory) (*node.Plan, error) {
 	v = v.WithNodeIDs()
 	var ps problem.Problems
 	if !v.CheckAsked(&ps) {
@@ -57,7 +58,7 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 		NoOutage: s.NoOutage, Force: s.Force,
 		Migrate: true, WithLocalDisks: s.WithLocalDisks, Parallel: s.Parallel, GuestOptions: s.GuestOptions,
 	}
-	stop := pve.NewSite(v, guests).Place(risk.Stop{Purpose: risk.Park, Nodes: spec.Nodes, Options: options}, nil)
+	stop := guest.NewSite(v, guests).Place(risk.Stop{Purpose: risk.Park, Nodes: spec.Nodes, Options: options}, nil)
 	verdict.Check(&ps, v, stop)
 	checkReadyWithout(v, &ps, spec, nodes, risk.Park)
 	pacemaker.CheckPark(&ps, v, nodes)
@@ -92,8 +93,8 @@ func Park(s ParkSpec, v *view.View, guests pve.Inventory) (*node.Plan, error) {
 
 // checkGuestsCanLeave refuses a node of Proxmox VE whose guests no drain would move.
 func checkGuestsCanLeave(ps *problem.Problems, v *view.View, n *view.Node, guests []risk.Guest) {
-	if !view.IsActive(n) || !n.Facts.Units[pve.LrmUnit].Running() {
-		pve.CheckNoHAGuests(ps, v, n)
+	if !view.IsActive(n) || !n.Facts.Units[ha.LrmUnit].Running() {
+		ha.CheckNoHAGuests(ps, v, n)
 	}
 	runsThere := func(g risk.Guest) bool { return g.From == n.Name && !g.IsHA }
 	if !view.IsActive(n) && slices.ContainsFunc(guests, runsThere) {

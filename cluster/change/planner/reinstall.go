@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -211,6 +212,6 @@ func PlanReturn(ctx context.Context, names []string, v *view.View, nodes map[str
 	if err != nil {
 		return nil, err
 	}
-	s.Databases = pve.ReadForJoin(ctx, v, facts, nodes)
+	s.Databases = transfer.ReadForJoin(ctx, v, facts, nodes)
 	return Add(s, v, facts, key, handover)
 }

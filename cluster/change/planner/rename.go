@@ -20,6 +20,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -400,7 +401,7 @@ func (r *renaming) planPVE() []node.Step {
 		return moved.Move
 	}
 
-	restart := r.hostnameStep(pve.ReleaseWatchdogOps(v)...)
+	restart := r.hostnameStep(ha.ReleaseWatchdogOps(v)...)
 	restart.What += ", then restart pmxcfs"
 	if r.n.Facts.Hostname == r.hostname() {
 		restart.What = "make Proxmox VE use the new host name on " + r.n.Name

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -30,7 +31,7 @@ type Restoring struct {
 	Handover pacemaker.SavedHandover
 	Arbiter  *node.Arbiter // the host of the quorum device; nil: there is none, or it does not answer
 
-	Databases pve.Databases // those that the backup replaces
+	Databases transfer.Databases // those that the backup replaces
 }
 
 // NewRestoring finds the nodes that were asked for in a backup. Without any, it takes all.

@@ -9,7 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -80,6 +80,6 @@ func hasNewAddress(n, before corosyncconf.Node) bool {
 
 // checkWatchdogs checks that the watchdogs give corosync the time to form a new membership with conf.
 func checkWatchdogs(ps *problem.Problems, v *view.View, conf *corosyncconf.File, joining []*node.Facts) {
-	pve.CheckTokenChange(ps, v, conf, joining)
+	ha.CheckTokenChange(ps, v, conf, joining)
 	pacemaker.WarnOfLongerToken(ps, v, conf)
 }

@@ -13,7 +13,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/ceph"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -306,7 +306,7 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	}
 
 	if len(request.Nodes) > 0 {
-		pve.WarnOfHAStop(&p.Notes, v, request.Nodes)
+		ha.WarnOfHAStop(&p.Notes, v, request.Nodes)
 		verdict.WarnOfUnlistedMembers(&p.Notes, v, request.Nodes)
 		p.Steps = outofservice.For(v, request).Down()
 	}

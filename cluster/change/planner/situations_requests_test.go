@@ -16,7 +16,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/sim"
@@ -55,7 +55,7 @@ func (a asker) askForServices() {
 	askEach(a, "stop", planner.Stop, specs...)
 	askEach(a, "restart", planner.Restart, specs...)
 	askEach(a, "undrain", planner.Undrain, specs[0])
-	a.judge("drain", func() (*node.Plan, error) { return planner.Drain(specs[0], a.View, pve.Inventory{}) })
+	a.judge("drain", func() (*node.Plan, error) { return planner.Drain(specs[0], a.View, guest.Inventory{}) })
 	a.judge("enable", func() (*node.Plan, error) { return planner.Enable(specs[2], a.View, true) })
 	a.judge("disable", func() (*node.Plan, error) { return planner.Enable(specs[0], a.View, false) })
 	askEach(a, "expected", planner.Expected, 0, 1, 2, 3, 4, 7)
@@ -78,7 +78,9 @@ func (a asker) askForRemovals() {
 		return planner.Separate(s, clustertest.NewKey, v)
 	}
 	askEach(a, "separate", separate, planner.SeparateSpec{Node: a.last, KeepKey: true, Purge: a.View.IsPVE()})
-	park := func(s planner.ParkSpec, v *view.View) (*node.Plan, error) { return planner.Park(s, v, pve.Inventory{}) }
+	park := func(s planner.ParkSpec, v *view.View) (*node.Plan, error) {
+		return planner.Park(s, v, guest.Inventory{})
+	}
 	askEach(a, "park", park, []planner.ParkSpec{{Nodes: last, PowerOff: true}, {Nodes: others}, {Nodes: []string{"n4"}, PowerOff: true}, {}}...)
 	askEach(a, "destroy", planner.Destroy, []planner.DestroySpec{{Name: "prod"}, {Name: "prod", Offline: true}, {Name: "other"}}...)
 }

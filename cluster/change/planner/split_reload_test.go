@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/lists"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/sim"
@@ -120,7 +120,7 @@ func sweptCommands(v *view.View, spares []*node.Facts) []sweptCommand {
 	}
 	add("delnode n1", func() (*node.Plan, error) { return planner.Delete(planner.DeleteSpec{Nodes: names[:1]}, v) })
 	add("park "+last, func() (*node.Plan, error) {
-		return planner.Park(planner.ParkSpec{Nodes: []string{last}}, v, pve.Inventory{})
+		return planner.Park(planner.ParkSpec{Nodes: []string{last}}, v, guest.Inventory{})
 	})
 
 	first, second := spares[0].Node, spares[1].Node

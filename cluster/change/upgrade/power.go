@@ -13,7 +13,8 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/ceph"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -28,7 +29,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	}
 	names := view.NamesOf(lists.Filter(chosen, func(n *view.Node) bool { return n.Facts != nil }))
 	if !s.All {
-		plan.Stops[0] = pve.NewSite(v, surveys.inventory()).Place(plan.Stops[0], nil)
+		plan.Stops[0] = guest.NewSite(v, surveys.inventory()).Place(plan.Stops[0], nil)
 		request.Guests, request.Parallel = plan.Stops[0].Guests, plan.Stops[0].Parallel
 		warnOfGuestsWithoutQuorum(&plan.Notes, v, names, request)
 	}
@@ -47,7 +48,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 			if err := guests.forbidForce(cmp.Or(s.GuestTimeout, risk.DefaultGuestTimeout)); err != nil {
 				return nil, err
 			}
-			if pve.HasGuests(v) {
+			if guest.HasGuests(v) {
 				migrations = outofservice.MigrationSteps(v, names)
 			}
 		}
@@ -117,7 +118,7 @@ func (g *guestShutdown) act(ops ...node.Op) node.Act {
 //
 // All nodes take part, because one that has just booted may be about to start guests.
 func (g *guestShutdown) outsideHA() []node.Step {
-	hasGuests := pve.HasGuests(g.v) || slices.ContainsFunc(g.nodes, func(name string) bool { return len(g.surveys[name].Guests) > 0 })
+	hasGuests := guest.HasGuests(g.v) || slices.ContainsFunc(g.nodes, func(name string) bool { return len(g.surveys[name].Guests) > 0 })
 	if !hasGuests || len(g.nodes) == 0 {
 		return nil
 	}
@@ -134,7 +135,7 @@ func (g *guestShutdown) outsideHA() []node.Step {
 //
 // All nodes take part, because a guest may move until HA has stopped.
 func (g *guestShutdown) ofHA(ps *problem.Problems) []node.Step {
-	ha := pve.ReadHA(g.v)
+	ha := ha.ReadHA(g.v)
 	if !ha.MayHaveGuests() || len(g.nodes) == 0 {
 		return nil
 	}

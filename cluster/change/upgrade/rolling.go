@@ -14,7 +14,8 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 )
 
@@ -127,7 +128,7 @@ func Reboot(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.P
 
 func newForecast(v *view.View, n *view.Node, reboot string) Forecast {
 	f := Forecast{Node: n.Name, Packages: []Package{}, Reboot: reboot, Moves: []string{}, Stops: []string{}, Withheld: []Withheld{}}
-	for _, g := range pve.ReadHA(v).Guests {
+	for _, g := range ha.ReadHA(v).Guests {
 		if (g.Node == n.Name || g.Target == n.Name) && g.State != "stopped" {
 			f.Moves = append(f.Moves, g.ID)
 		}
@@ -141,7 +142,7 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 	plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	var turns []turn
 	var due []*view.Node
-	site, updated := pve.NewSite(v, surveys.inventory()), skippedNodes(forecasts)
+	site, updated := guest.NewSite(v, surveys.inventory()), skippedNodes(forecasts)
 	for i, f := range forecasts {
 		if f.Skipped {
 			continue

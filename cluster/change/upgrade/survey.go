@@ -9,14 +9,14 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/workload/ceph"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 )
 
 // Survey is what a node reports before it goes down, beyond its facts.
 type Survey struct {
 	verdict.Machine
-	CephState ceph.State // set by AskCeph
-	Host      *pve.Host  // set by AskGuests, also for nodes that are not chosen
+	CephState ceph.State  // set by AskCeph
+	Host      *guest.Host // set by AskGuests, also for nodes that are not chosen
 
 	// The rest is read only for an upgrade.
 	Updates      []Package
@@ -70,7 +70,7 @@ func (all Surveys) cephHosts() ceph.Hosts {
 // AskGuests adds the guests of Proxmox VE, and the nodes that can take them. Read does not ask, because a power-off
 // of all nodes must not wait for pmxcfs.
 func (all Surveys) AskGuests(ctx context.Context, v *view.View, nodes map[string]node.Node) error {
-	inventory, err := pve.ReadInventory(ctx, v, nodes)
+	inventory, err := guest.ReadInventory(ctx, v, nodes)
 	for name, host := range inventory {
 		s := all[name]
 		s.Host = host
@@ -79,8 +79,8 @@ func (all Surveys) AskGuests(ctx context.Context, v *view.View, nodes map[string
 	return err
 }
 
-func (all Surveys) inventory() pve.Inventory {
-	inventory := pve.Inventory{}
+func (all Surveys) inventory() guest.Inventory {
+	inventory := guest.Inventory{}
 	for name, s := range all {
 		if s.Host != nil {
 			inventory[name] = s.Host

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 )
 
 // followUp has the answers to doctor's follow-up questions, most of which are prompted by a symptom.
@@ -24,7 +25,7 @@ type followUp struct {
 	pacemaker    pacemaker.Examination
 	members      pve.Members
 	databases    pve.Comparisons
-	lostGuests   []pve.RecoveredGuest
+	lostGuests   []guest.RecoveredGuest
 	bootNetworks map[string]bootnet.Config // by node
 }
 

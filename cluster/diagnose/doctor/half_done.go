@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -64,7 +65,7 @@ func (d *diagnosis) findHalfDone() {
 	}
 }
 
-func describeStale(guests []pve.StaleGuest) string {
+func describeStale(guests []pmxcfs.StaleGuest) string {
 	var numbers []string
 	for _, g := range guests {
 		numbers = append(numbers, g.Number)
@@ -167,7 +168,7 @@ func (d *diagnosis) wayOut(h pve.HalfDone, goal string) howto.Remedy {
 	run := "To " + goal + ", run"
 	switch n := h.Node; {
 	case n.Conf == nil:
-		return howto.If(run, view.CommandOnNode(n, pve.HowToLeaveByHand(d.v, h.StaleGuests...)))
+		return howto.If(run, view.CommandOnNode(n, pmxcfs.HowToLeaveByHand(d.v, h.StaleGuests...)))
 	case !n.IsRead():
 		return d.wayOutUnread(n, goal)
 	case h.Procedure == pve.Join:

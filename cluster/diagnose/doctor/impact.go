@@ -4,7 +4,7 @@ import (
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/internal/lists"
 )
 
@@ -22,7 +22,7 @@ func FindImpact(v *view.View, causes []RootCause) []status.Impact {
 }
 
 // addGuestsDown notes the guests that a fault keeps from running. Their failed starts follow from it.
-func (c *RootCause) addGuestsDown(f pve.Fault) {
+func (c *RootCause) addGuestsDown(f migration.Fault) {
 	for _, id := range f.Down {
 		c.explaining(problem.CodeGuests).impact = append(c.impact, status.StoppedGuestImpact(id, f.Node))
 	}

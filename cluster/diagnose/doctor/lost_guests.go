@@ -6,22 +6,22 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/lists"
 )
 
 // readLostGuests returns where the guests of Proxmox VE's offline nodes could run.
-func readLostGuests(ctx context.Context, v *view.View, nodes map[string]node.Node) []pve.RecoveredGuest {
-	names := lists.Filter(view.NamesOf(v.NodesIn(view.Unreachable)), func(name string) bool { return pve.HasGuestsOn(v, name) })
+func readLostGuests(ctx context.Context, v *view.View, nodes map[string]node.Node) []guest.RecoveredGuest {
+	names := lists.Filter(view.NamesOf(v.NodesIn(view.Unreachable)), func(name string) bool { return guest.HasGuestsOn(v, name) })
 	if len(names) == 0 || !v.IsQuorate() {
 		return nil
 	}
 
-	lost, err := pve.ReadLostNodes(ctx, v, nodes, names)
+	lost, err := guest.ReadLostNodes(ctx, v, nodes, names)
 	if err != nil { // it is only evidence, and drain --offline reports the error
 		return nil
 	}
-	return lost.PlaceGuests(pve.RecoveryOptions{FromReplica: true})
+	return lost.PlaceGuests(guest.RecoveryOptions{FromReplica: true})
 }
 
 // addLostGuests adds the guests of an offline node to the cause that reports the node.

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 )
 
@@ -112,7 +113,7 @@ func (d *diagnosis) fixByPublishing(c *RootCause) {
 
 // findHAPauses finds nodes in maintenance mode, and frozen guests.
 func (d *diagnosis) findHAPauses() {
-	for _, p := range pve.FindHAPauses(d.v) {
+	for _, p := range ha.FindHAPauses(d.v) {
 		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.Remedy, "%s", p.Message).asWarning()
 	}
 }

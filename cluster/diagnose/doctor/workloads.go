@@ -6,7 +6,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
@@ -46,7 +46,7 @@ func (d *diagnosis) findUnreadableCIBs() {
 func (d *diagnosis) findWatchdogTimeouts() {
 	var found problem.Problems
 	pacemaker.CheckSBDTimeouts(&found, d.v, d.v.Conf)
-	pve.DiagnoseToken(&found, d.v)
+	ha.DiagnoseToken(&found, d.v)
 	for _, p := range found {
 		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
 	}

@@ -16,7 +16,7 @@ import (
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
@@ -77,7 +77,7 @@ func (w *Watch) Add(v *view.View, elapsed time.Duration) {
 	}
 	var e risk.Effects
 	pacemaker.AddChanges(&e, w.before, v)
-	pve.AddChanges(&e, w.before, v)
+	ha.AddChanges(&e, w.before, v)
 	w.seen.Fenced, w.seen.Stops = lists.AppendNew(w.seen.Fenced, e.Fenced...), nil
 	for _, m := range e.Moves {
 		if !slices.ContainsFunc(w.seen.Moves, func(first risk.Move) bool { first.To = m.To; return first == m }) {
@@ -136,6 +136,6 @@ func (d *Drill) Lacks(v *view.View) (ps problem.Problems, stopped []string) {
 		}
 	}
 	pacemaker.CheckRunsAsBefore(&ps, v, d.Plan.Pacemaker)
-	pve.CheckRunsAsBefore(&ps, v, pve.GuestIDs(pve.ReadHA(d.before).Started()))
+	ha.CheckRunsAsBefore(&ps, v, ha.GuestIDs(ha.ReadHA(d.before).Started()))
 	return ps, stopped
 }

@@ -15,7 +15,7 @@ import (
 	"clusterctl/cluster/diagnose/report"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 )
 
 // markedCluster returns findings in which each name is a marker of its own, and these markers.
@@ -53,7 +53,7 @@ quorum {
 		Failures:    []crm.Failure{{Resource: "obsidian", Action: "start", Node: "satellite5", Reason: "user=dbadm on //filer3/payroll"}},
 		FenceEvents: []crm.FenceEvent{{Target: "formerly2", Action: "off", Status: "success"}},
 	}
-	f.Status.HA = &status.HA{Master: "quarry1", Guests: []pve.Guest{{ID: "vm:424242", Node: "quarry1", State: "started"}}}
+	f.Status.HA = &status.HA{Master: "quarry1", Guests: []ha.Guest{{ID: "vm:424242", Node: "quarry1", State: "started"}}}
 	f.Causes = []doctor.Cause{{Message: "dolomite0 has 52:54:00:ab:cd:01", Evidence: []string{"table inet jasper", "/run/424242.pid"}}}
 	at := addIncident(f, time.Hour, events.Fenced, "formerly3", "Recover onyx_db (formerly3 -> quarry1)").Start
 	f.History.Events = []events.Event{{Time: at, Node: "formerly4", Message: "CT 313131 (topaz) of Jürgen at [2001:db8:77::5], 東京"}}

@@ -17,7 +17,7 @@ import (
 	"clusterctl/cluster/diagnose/report"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 )
 
@@ -143,7 +143,7 @@ func TestThePageShowsResourcesFencingAndHA(t *testing.T) {
 		FenceEvents: []crm.FenceEvent{{Target: "beta", Action: "reboot", Status: "failed"}},
 	}
 	f.Status.HA = &status.HA{Master: "alpha", Disarmed: "freeze"}
-	f.Status.HA.Guests = []pve.Guest{{ID: "vm:101", State: "migrate", Node: "alpha", Target: "beta"}}
+	f.Status.HA.Guests = []ha.Guest{{ID: "vm:101", State: "migrate", Node: "alpha", Target: "beta"}}
 	_, page := render(t, f, false)
 	wantShown(t, page, "Fencing (STONITH) disabled", "beta offline unclean", "ledger ocf:heartbeat:pgsql Promoted alpha",
 		"ledger stop beta 1 busy", "beta reboot failed", "disarmed: freeze", "vm:101 migrate alpha beta")

@@ -27,6 +27,8 @@ var quotedPackages = []string{
 	"cluster/model/bootnet", "cluster/model/machine", "cluster/model/view",
 	"cluster/workload/ceph", "cluster/workload/companion", "cluster/workload/pacemaker",
 	"cluster/workload/pacemaker/failover", "cluster/workload/pacemaker/fencing", "cluster/workload/pve",
+	"cluster/workload/pve/guest", "cluster/workload/pve/ha", "cluster/workload/pve/harm",
+	"cluster/workload/pve/migration", "cluster/workload/pve/pmxcfs", "cluster/workload/pve/transfer", "cluster/workload/pve/pveconf",
 	"cluster/operation/watch", "cluster/operation/session", "cluster/operation/verify",
 	"corosyncconf", "quorum", "ssh",
 	"cluster/format/crm", "cluster/format/csync2", "cluster/format/knet", "cluster/format/nic", "cluster/format/pveha", "cluster/node/risk", "cluster/node/script",

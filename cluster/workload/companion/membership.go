@@ -9,6 +9,9 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/migration"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/internal/howto"
 )
 
@@ -19,8 +22,8 @@ func CheckJoin(ps *problem.Problems, j *view.Joining) {
 		return
 	}
 	pve.CheckPmxcfsJoin(ps, j)
-	pve.CheckHAJoin(ps, j)
-	pve.WarnOfRootLogin(ps, j)
+	ha.CheckHAJoin(ps, j)
+	migration.WarnOfRootLogin(ps, j)
 }
 
 // CheckDefaultStop refuses a machine that would be fenced if its corosync, which is in no
@@ -28,7 +31,7 @@ func CheckJoin(ps *problem.Problems, j *view.Joining) {
 func CheckDefaultStop(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Units["corosync"].Running() {
 		pacemaker.CheckSBDAndDLM(ps, f, name)
-		pve.CheckHAWatchdog(ps, f, name)
+		ha.CheckHAWatchdog(ps, f, name)
 	}
 }
 
@@ -37,7 +40,7 @@ func BeforeJoin(ps *problem.Problems, j *view.Joining) []node.Step {
 	if j.IsUnparking { // the quorum device may have been added or replaced
 		return certifyNewNodes(j)
 	}
-	return slices.Concat(pve.ChangeGuestIDs(j), pve.ImportGuests(j), pve.StopHABeforeJoin(j), pve.StopOldDatabases(j),
+	return slices.Concat(transfer.ChangeGuestIDs(j), transfer.ImportGuests(j), ha.StopHABeforeJoin(j), pve.StopOldDatabases(j),
 		pacemaker.SetCIBAside(ps, j), certifyNewNodes(j))
 }
 
@@ -51,7 +54,7 @@ func JoinCluster(j *view.Joining, nodes []string, id string, conf node.PlannedFi
 
 // AfterJoin returns the steps when all new nodes have joined.
 func AfterJoin(ps *problem.Problems, j *view.Joining) []node.Step {
-	return slices.Concat(pacemaker.StartOnNewNodes(ps, j), pve.StartHAAfterJoin(j))
+	return slices.Concat(pacemaker.StartOnNewNodes(ps, j), ha.StartHAAfterJoin(j))
 }
 
 // LeftAfterDestroy lists what only the admin can do for the companions once these nodes are on their own.
@@ -81,5 +84,5 @@ func LeaveOps(v *view.View) (stop, off, undo []node.Op) {
 		do, back := lockOut(v)
 		off, undo = append(off, do...), append(undo, back...)
 	}
-	return pve.ReleaseWatchdogOps(v), off, undo
+	return ha.ReleaseWatchdogOps(v), off, undo
 }

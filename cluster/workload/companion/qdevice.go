@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -45,7 +45,7 @@ func startDeviceOnNewNodes(j *view.Joining, nodes []string, id string) []node.St
 	}
 	start := view.StartStep("qdevice-"+id, QdeviceUnit, nodes)
 	start.Do.Ops = append(start.Do.Ops, j.BootOp(QdeviceUnit))
-	start.Undo = []node.Act{pve.LeaveIfVacantAct(j, nodes, op.ResetUnit(QdeviceUnit))}
+	start.Undo = []node.Act{ha.LeaveIfVacantAct(j, nodes, op.ResetUnit(QdeviceUnit))}
 	added := lists.Filter(j.Added, func(m node.Member) bool { return slices.Contains(nodes, m.Name) })
 	start.Do.Postcondition = DeviceVotesOn(added, !j.Members.HasDeviceVotes())
 	return []node.Step{start}

@@ -9,13 +9,14 @@ import (
 	"clusterctl/cluster/workload/ceph"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/guest"
 )
 
 // WarnOfRemoval warns of what the removal of nodes leaves behind in Pacemaker and Ceph. On Proxmox VE, it names the guests
 // that would lose their backups or disks, or that more users could access.
 func WarnOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node, leaving []string) {
 	warnOfLeftovers(ctx, ps, v, nodes, leaving)
-	pve.WarnOfHarmOfRemoval(ctx, ps, v, nodes, v.Named(leaving))
+	guest.WarnOfHarmOfRemoval(ctx, ps, v, nodes, v.Named(leaving))
 }
 
 // WarnOfSeparation is WarnOfRemoval for a node that keeps its guests.

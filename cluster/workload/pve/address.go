@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 )
 
@@ -36,7 +37,7 @@ func PlanAddresses(
 			ps.Add(problem.CodeNoRunning, n.Name, howto.Step("Start the node first", howto.Tool("start", n.Name)),
 				"corosync is not running, and Proxmox VE requires quorum to issue a new certificate")
 		case isMoved:
-			CheckHAStop(v, ps, &n)
+			ha.CheckHAStop(v, ps, &n)
 			steps = append(steps, node.Step{
 				ID: fmt.Sprintf("readdress-%d", n.Conf.ID), Class: node.ClassSwitch, Do: readdressAct(v, n.Name, moved),
 				What: fmt.Sprintf("restart pmxcfs on %s and renew its certificate for address %s", n.Name, moved),
@@ -51,7 +52,7 @@ func PlanAddresses(
 func readdressAct(v *view.View, name string, address netip.Addr) node.Act {
 	nodes := []string{name}
 	readdress := op.SetPVEAddress(address)
-	return node.ActOn(nodes, slices.Concat(StopAgainOps(v, nodes), WatchdogCheckOps(v), []node.Op{readdress})...)
+	return node.ActOn(nodes, slices.Concat(ha.StopAgainOps(v, nodes), ha.WatchdogCheckOps(v), []node.Op{readdress})...)
 }
 
 // addressInHosts returns the first address of a name that is not loopback, as pmxcfs does (pmxcfs.c, lookup_node_ip).

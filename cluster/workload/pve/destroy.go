@@ -3,6 +3,7 @@ package pve
 import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 )
 
@@ -12,14 +13,14 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 	if !v.IsPVE() {
 		return
 	}
-	haState := ReadHA(v)
+	haState := ha.ReadHA(v)
 	var guests []string
 	for _, n := range v.Nodes {
 		if n.Conf == nil || n.Facts == nil || n.Facts.PVE == nil {
 			continue
 		}
-		guests = append(guests, RequestedOn(n.Facts.PVE, n.Name)...)
-		if haState.IgnoresGuestsOf(n.Name) && n.Facts.Units[LrmUnit].Running() {
+		guests = append(guests, ha.RequestedOn(n.Facts.PVE, n.Name)...)
+		if haState.IgnoresGuestsOf(n.Name) && n.Facts.Units[ha.LrmUnit].Running() {
 			ps.Add(problem.CodeHADisarmed, n.Name, howto.Step("Arm HA first", view.CommandOnNode(&n, "ha-manager crm-command arm-ha")),
 				"pve-ha-lrm cannot be stopped because HA is disarmed and has not frozen the guests on this node")
 		}

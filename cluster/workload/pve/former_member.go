@@ -8,6 +8,9 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/pveconf"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
@@ -25,10 +28,10 @@ type Divergence struct {
 }
 
 // findDivergence compares the configuration, the firewall rules and the storage of the guests that both sides have.
-func findDivergence(own, cluster Database, hostname string) Divergence {
+func findDivergence(own, cluster pmxcfs.Database, hostname string) Divergence {
 	var d Divergence
 	for _, file := range own.Files() {
-		g, isGuest := ParseGuestPath(file)
+		g, isGuest := pveconf.ParseGuestPath(file)
 		if !isGuest || !node.IsHostname(hostname, g.Home) || !cluster.Has(file) {
 			continue
 		}
@@ -45,14 +48,14 @@ func findDivergence(own, cluster Database, hostname string) Divergence {
 }
 
 // hasSameStorage reports whether a guest would find its volumes with the cluster's storage.cfg.
-func hasSameStorage(own, cluster Database, g GuestFile) bool {
-	for _, e := range own.Entries(StorageFile) {
+func hasSameStorage(own, cluster pmxcfs.Database, g pveconf.GuestFile) bool {
+	for _, e := range own.Entries(pveconf.StorageFile) {
 		isUsed := strings.Contains(own[g.Path], " "+e.ID+":") || strings.Contains(own[g.Path], "="+e.ID+":")
 		if !isUsed || !e.IsForNode(g.Home) {
 			continue
 		}
-		theirs, exists := cluster.FindEntry(StorageFile, e.ID)
-		if !exists || !theirs.IsForNode(g.Home) || !maps.Equal(StorageLocation(e), StorageLocation(theirs)) {
+		theirs, exists := cluster.FindEntry(pveconf.StorageFile, e.ID)
+		if !exists || !theirs.IsForNode(g.Home) || !maps.Equal(pveconf.StorageLocation(e), pveconf.StorageLocation(theirs)) {
 			return false
 		}
 	}
@@ -74,7 +77,7 @@ func moveToRoot(paths []string) string {
 }
 
 // CheckFormerMembers refuses a join without --keep-guests that would change the guests of a former member.
-func CheckFormerMembers(ps *problem.Problems, j *view.Joining, d Databases) {
+func CheckFormerMembers(ps *problem.Problems, j *view.Joining, d transfer.Databases) {
 	if j.KeepsGuests {
 		return
 	}
@@ -96,7 +99,7 @@ func CheckFormerMembers(ps *problem.Problems, j *view.Joining, d Databases) {
 func (d Divergence) howToRejoin(v *view.View, f *node.Facts) howto.Remedy {
 	detach := howto.None
 	if f.PVE.Conf.Exists {
-		command := HowToLeaveByHand(v)
+		command := pmxcfs.HowToLeaveByHand(v)
 		if view.IsDetached(f) {
 			command = removeOwnConf
 		}

@@ -13,6 +13,10 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/script"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
@@ -39,13 +43,13 @@ type HalfDone struct {
 
 	LacksOnlyCertificate bool // it shares the cluster's /etc/pve already
 
-	OwnGuests   []string // those that only its own /etc/pve has, such as vm:100
-	HAGuests    []string // those that the cluster's HA has on it, and would start elsewhere
-	OwnSettings Settings // all that only its own /etc/pve has
-	Unread      error    // why OwnSettings is not known
+	OwnGuests   []string        // those that only its own /etc/pve has, such as vm:100
+	HAGuests    []string        // those that the cluster's HA has on it, and would start elsewhere
+	OwnSettings pmxcfs.Settings // all that only its own /etc/pve has
+	Unread      error           // why OwnSettings is not known
 
-	Changed     Divergence   // its guests that differ from the cluster's copies
-	StaleGuests []StaleGuest // only after a Removal
+	Changed     Divergence          // its guests that differ from the cluster's copies
+	StaleGuests []pmxcfs.StaleGuest // only after a Removal
 
 	// FirstScript has to run on the node before it goes in either direction. "": there is none.
 	FirstScript, FirstWhat string
@@ -54,17 +58,11 @@ type HalfDone struct {
 // GuestsToKeep returns the guests that a join without --keep-guests would lose or change.
 func (h *HalfDone) GuestsToKeep() []string { return slices.Concat(h.OwnGuests, h.Changed.Guests) }
 
-// StaleGuest is a guest that a removed node still has, although the cluster has its id on another node.
-type StaleGuest struct {
-	Number string
-	File   string // below the node's directory, such as qemu-server/100.conf
-}
-
 // Comparisons has, by node, what only the database of that node contains.
 type Comparisons map[string]comparison
 
 type comparison struct {
-	settings  Settings
+	settings  pmxcfs.Settings
 	changed   Divergence
 	hasConf   bool     // its database has a corosync.conf
 	ownGuests []string // in its own directory, and either nowhere in the cluster, or running although another node has their id
@@ -77,8 +75,8 @@ type comparison struct {
 	leads          bool // pmxcfs would keep its database, and replace the cluster's
 	differs        bool // in more than generated files
 	hasOtherConf   bool
-	ownChanges     OwnChanges // what only the node has written
-	clusterChanges OwnChanges // what the cluster may have written without the node
+	ownChanges     pmxcfs.OwnChanges // what only the node has written
+	clusterChanges pmxcfs.OwnChanges // what the cluster may have written without the node
 }
 
 // overwritesCluster reports whether the cluster would lose its corosync.conf or changes of its own if the node rejoined.
@@ -149,17 +147,17 @@ func readRunningGuests(ctx context.Context, n node.Node) ([]string, error) {
 	return strings.Fields(text), err
 }
 
-func compareDatabase(ownReplica, clusterReplica Replica, hostname string, running []string) comparison {
+func compareDatabase(ownReplica, clusterReplica pmxcfs.Replica, hostname string, running []string) comparison {
 	own, cluster := ownReplica.Files, clusterReplica.Files
 	c := comparison{
 		settings: own.MissingFrom(cluster, hostname),
 		changed:  findDivergence(own, cluster, hostname),
-		hasConf:  own.Has(ConfFile),
-		ca:       node.Hash([]byte(own[CAFile])),
+		hasConf:  own.Has(pveconf.ConfFile),
+		ca:       node.Hash([]byte(own[pmxcfs.CAFile])),
 
-		leads:          CompareReplicas(ownReplica, clusterReplica) > 0,
+		leads:          pmxcfs.CompareReplicas(ownReplica, clusterReplica) > 0,
 		differs:        own.DiffersFrom(cluster),
-		hasOtherConf:   own[ConfFile] != cluster[ConfFile],
+		hasOtherConf:   own[pveconf.ConfFile] != cluster[pveconf.ConfFile],
 		ownChanges:     ownReplica.ChangesMissingFrom(clusterReplica),
 		clusterChanges: clusterReplica.ChangesSinceParting(ownReplica),
 	}
@@ -171,7 +169,7 @@ func compareDatabase(ownReplica, clusterReplica Replica, hostname string, runnin
 			c.ownGuests, c.runsOwn = append(c.ownGuests, g.ID), c.runsOwn || runs
 		}
 	}
-	slices.SortFunc(c.ownGuests, CompareGuestIDs)
+	slices.SortFunc(c.ownGuests, pveconf.CompareGuestIDs)
 	return c
 }
 
@@ -200,14 +198,14 @@ func FindHalfDone(v *view.View, members Members, compared Comparisons) []HalfDon
 		}
 		c, wasCompared := compared[n.Name]
 		j := halfDoneJudge{v: v, n: n, cluster: source.Facts.PVE}
-		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(GuestFiles(j.cluster, n.Name)) == 0 &&
+		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guest.GuestFiles(j.cluster, n.Name)) == 0 &&
 			FormerHome(v, n) == ""
 		if wasCompared && c.err == nil {
 			j.database = &c
 		}
 		if h := j.judge(); h.Procedure != "" {
 			h.Node, h.OwnGuests, h.OwnSettings, h.Unread = n, j.ownGuests(), c.settings, c.err
-			h.HAGuests, h.Changed = RequestedOn(j.cluster, n.Name), c.changed
+			h.HAGuests, h.Changed = ha.RequestedOn(j.cluster, n.Name), c.changed
 			j.addHAStop(&h)
 			j.addProtection(&h)
 			all = append(all, h)
@@ -260,19 +258,19 @@ func (j halfDoneJudge) judgeUnlisted() HalfDone {
 
 // staleGuests returns the guests in the node's own directory that the cluster has on other nodes. Unlike
 // guestsMovedFrom, it does not compare certificate authorities: wasMember has done that, also without a mounted /etc/pve.
-func (j halfDoneJudge) staleGuests() []StaleGuest {
+func (j halfDoneJudge) staleGuests() []pmxcfs.StaleGuest {
 	f := j.n.Facts
 	isElsewhere := map[string]bool{}
-	for id, home := range HomesOf(j.cluster) {
+	for id, home := range guest.HomesOf(j.cluster) {
 		_, number, _ := strings.Cut(id, ":")
 		isElsewhere[number] = !node.IsHostname(f.Hostname, home)
 	}
 
-	var stale []StaleGuest
+	var stale []pmxcfs.StaleGuest
 	for _, home := range slices.Sorted(maps.Keys(f.PVE.Homes)) {
-		for _, file := range GuestFiles(f.PVE, home) {
-			if node.IsHostname(f.Hostname, home) && isElsewhere[GuestNumber(file)] {
-				stale = append(stale, StaleGuest{Number: GuestNumber(file), File: file})
+		for _, file := range guest.GuestFiles(f.PVE, home) {
+			if node.IsHostname(f.Hostname, home) && isElsewhere[pveconf.GuestNumber(file)] {
+				stale = append(stale, pmxcfs.StaleGuest{Number: pveconf.GuestNumber(file), File: file})
 			}
 		}
 	}
@@ -343,13 +341,13 @@ func (j halfDoneJudge) ownGuests() []string {
 		return nil
 	}
 	var ids []string
-	inCluster := HomesOf(j.cluster)
-	for id, home := range HomesOf(j.n.Facts.PVE) {
+	inCluster := guest.HomesOf(j.cluster)
+	for id, home := range guest.HomesOf(j.n.Facts.PVE) {
 		if node.IsHostname(j.n.Facts.Hostname, home) && inCluster[id] == "" {
 			ids = append(ids, id)
 		}
 	}
-	slices.SortFunc(ids, CompareGuestIDs)
+	slices.SortFunc(ids, pveconf.CompareGuestIDs)
 	return ids
 }
 
@@ -357,14 +355,14 @@ func (j halfDoneJudge) ownGuests() []string {
 func (j halfDoneJudge) addHAStop(h *HalfDone) {
 	f := j.n.Facts
 	isAlone := view.IsDetached(f) || h.FirstScript != ""
-	if h.Procedure == Join || !isAlone || len(SectionsOf(j.cluster.Files[HAResourcesFile])) == 0 {
+	if h.Procedure == Join || !isAlone || len(pveconf.SectionsOf(j.cluster.Files[pveconf.HAResourcesFile])) == 0 {
 		return
 	}
-	if !f.Units[CrmUnit].Running() && !f.Units[LrmUnit].Running() {
+	if !f.Units[ha.CrmUnit].Running() && !f.Units[ha.LrmUnit].Running() {
 		return
 	}
 	what, command := h.FirstWhat, h.FirstScript // pmxcfs on its own has quorum, so HA must be off by then
-	h.FirstWhat, h.FirstScript = "stop HA on the node before it starts other nodes' guests", "systemctl stop "+LrmUnit+" "+CrmUnit
+	h.FirstWhat, h.FirstScript = "stop HA on the node before it starts other nodes' guests", "systemctl stop "+ha.LrmUnit+" "+ha.CrmUnit
 	if command != "" {
 		h.addFirst(what, command)
 	}
@@ -417,9 +415,9 @@ func guestsAtStake(f, source *node.Facts) []string {
 	}
 	var kept []string
 	for home := range source.PVE.Homes {
-		for _, file := range GuestFiles(source.PVE, home) {
+		for _, file := range guest.GuestFiles(source.PVE, home) {
 			if node.IsHostname(f.Hostname, home) && slices.Contains(f.PVE.Homes[home], file) {
-				kept = append(kept, GuestNumber(file))
+				kept = append(kept, pveconf.GuestNumber(file))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -31,7 +32,7 @@ func parseLostDisks(sec map[string]node.Section) (disks []lostDisk, err error) {
 }
 
 // FindLostDisks returns a fault for each guest that cannot start for lack of a local disk, as after its node was reinstalled.
-func (members Members) FindLostDisks() (faults []Fault) {
+func (members Members) FindLostDisks() (faults []migration.Fault) {
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		for _, disks := range lists.GroupBy(members[name].lostDisks, func(d lostDisk) string { return d.guest }) {
 			faults = append(faults, describeLostDisks(name, disks))
@@ -40,7 +41,7 @@ func (members Members) FindLostDisks() (faults []Fault) {
 	return faults
 }
 
-func describeLostDisks(name string, disks []lostDisk) Fault {
+func describeLostDisks(name string, disks []lostDisk) migration.Fault {
 	var missing, unavailable []string
 	for _, d := range disks {
 		if d.isMissing {
@@ -51,7 +52,7 @@ func describeLostDisks(name string, disks []lostDisk) Fault {
 	}
 
 	guest := disks[0].guest
-	f := Fault{Code: problem.CodeGuests, Node: name, Down: []string{guest}}
+	f := migration.Fault{Code: problem.CodeGuests, Node: name, Down: []string{guest}}
 	if len(missing) == 0 {
 		f.Message = fmt.Sprintf("%s cannot start, because the node cannot use the storage of %s", guest, problem.AndList(unavailable))
 		f.Remedy = howto.Join(

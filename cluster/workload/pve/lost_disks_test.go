@@ -1,26 +1,24 @@
-package pve
+package pve_test
 
 import (
-	"fmt"
-	"os"
 	"strings"
 	"testing"
 
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
+	"clusterctl/test/pvetest"
 )
 
-func memberWithLostDisks(t *testing.T, status int, answer string) Members {
+func memberWithLostDisks(t *testing.T, status int, answer string) (pve.Members, *view.View) {
 	t.Helper()
-	sound, err := os.ReadFile("testdata/members/sound.n2")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return Members{"n2": parseMember(append(fmt.Appendf(nil, "lost-disks %d %d\n%s\n", status, len(answer), answer), sound...), nil)}
+	return examine(t, 3, pvetest.Texts{"n2": withSection(recordedAnswer(t, "sound.n2"), "lost-disks", status, answer)})
 }
 
 func TestEachGuestWithoutItsDisksIsNamedOnce(t *testing.T) {
 	const answer = "vm:100 thin:vm-100-disk-0 missing\nvm:100 thin:vm-100-disk-1 missing\nct:200 tank:subvol-200-disk-0 unavailable"
-	faults := memberWithLostDisks(t, 0, answer).FindLostDisks()
+	members, _ := memberWithLostDisks(t, 0, answer)
+	faults := members.FindLostDisks()
 	if len(faults) != 2 {
 		t.Fatalf("got %+v", faults)
 	}
@@ -32,8 +30,8 @@ func TestEachGuestWithoutItsDisksIsNamedOnce(t *testing.T) {
 }
 
 func TestDisksThatCannotBeListedAreNotKnown(t *testing.T) {
-	members := memberWithLostDisks(t, 255, "")
-	faults := append(members.FindFaults(siteOf(t, nil, nil, nil, nil).v), members.FindLostDisks()...)
+	members, v := memberWithLostDisks(t, 255, "")
+	faults := append(members.FindFaults(v), members.FindLostDisks()...)
 	if len(faults) != 1 || faults[0].Code != problem.CodeNotKnown {
 		t.Errorf("got %+v", faults)
 	}

@@ -16,6 +16,8 @@ import (
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/migration"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -28,7 +30,7 @@ type Members map[string]*member
 // member is the answer of look_at_member in script/pve_member.sh.
 type member struct {
 	err          error // why the rest is not known
-	ssh          SSHState
+	ssh          migration.SSHState
 	skipped      []string          // guests that were not started at boot
 	missing      []string          // paths
 	stopped      []string          // units
@@ -56,7 +58,7 @@ func ExamineMembers(ctx context.Context, v *view.View, nodes map[string]node.Nod
 		return f != nil && f.PVE != nil && f.PVE.Mounted && f.UID == 0
 	})
 	return remote.CollectAll(names, func(name string) *member {
-		targets := LoginTargets(v, name)
+		targets := migration.LoginTargets(v, name)
 		args := append([]string{"look_at_member"}, targets...)
 		out, err := remote.Run(ctx, nodes[name], ssh.Command{Script: script.Named("pve-member"), Args: args, Timeout: memberLimit})
 		if err != nil {
@@ -72,7 +74,7 @@ func parseMember(out []byte, targets []string) *member {
 		return &member{err: err}
 	}
 	r := script.NewReader(sec)
-	m := &member{ssh: ParseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
+	m := &member{ssh: migration.ParseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
 	m.skipped = strings.Fields(r.Optional("skipped", "list the guests with onboot"))
 	m.missing = strings.Fields(r.Text("missing", "check for missing files"))
 	m.stopped = strings.Fields(r.Text("stopped", "systemctl"))
@@ -131,13 +133,13 @@ func (members Members) hasNeverJoined(source, name string) bool {
 }
 
 // FinishJoin is what pvecm add does last.
-const FinishJoin = UpdateCerts + " --force && systemctl reload-or-restart pvedaemon pveproxy"
+const FinishJoin = migration.UpdateCerts + " --force && systemctl reload-or-restart pvedaemon pveproxy"
 
 const startSkippedGuests = "pvenode startall && systemctl reset-failed pve-guests"
 
 // ResumeBoot starts the services and guests that a boot without pmxcfs has left out. updatecerts waits until /etc/pve accepts
 // changes, so no guest starts from an outdated copy.
-const ResumeBoot = UpdateCerts + " && systemctl start pvedaemon pveproxy pvestatd && " +
+const ResumeBoot = migration.UpdateCerts + " && systemctl start pvedaemon pveproxy pvestatd && " +
 	"if systemctl -q is-failed pve-guests; then " + startSkippedGuests + "; fi"
 
 const renewCertificate = "cp --backup=numbered /etc/pve/local/pve-ssl.pem /root/ && " + FinishJoin
@@ -149,12 +151,12 @@ func (m *member) hasForeignIssuer() bool {
 }
 
 // FindFaults returns what keeps Proxmox VE from using the members that have quorum, and the guests that lack a configuration.
-func (members Members) FindFaults(v *view.View) []Fault {
-	var faults []Fault
+func (members Members) FindFaults(v *view.View) []migration.Fault {
+	var faults []migration.Fault
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		m, f := members[name], v.Node(name).Facts
 		if err := cmp.Or(m.err, m.opensslErr, m.storageErr, m.disksErr); err != nil {
-			faults = append(faults, Fault{
+			faults = append(faults, migration.Fault{
 				Code: problem.CodeNotKnown, Node: name, Message: "cannot determine whether Proxmox VE can use this node",
 				Evidence: []string{err.Error()}, IsWarning: true,
 			})
@@ -171,16 +173,16 @@ func (members Members) FindFaults(v *view.View) []Fault {
 			faults = append(faults, members.findMissingStorage(v, name)...)
 		}
 	}
-	return slices.DeleteFunc(members.addLoginFaults(faults), func(f Fault) bool { // a renamed node's host key is in its former home
+	return slices.DeleteFunc(members.addLoginFaults(faults), func(f migration.Fault) bool { // a renamed node's host key is in its former home
 		n := v.ListedNode(f.Node)
-		return f.Script == UpdateCerts && n != nil && FormerHome(v, n) != ""
+		return f.Script == migration.UpdateCerts && n != nil && FormerHome(v, n) != ""
 	})
 }
 
 // findUnusable finds what the node lacks. It leaves out what the remedy for an earlier fault repairs too.
-func (m *member) findUnusable(name string) (faults []Fault) {
+func (m *member) findUnusable(name string) (faults []migration.Fault) {
 	add := func(message, remedy, command string, evidence ...string) {
-		faults = append(faults, Fault{Code: problem.CodeUnusable, Node: name, Message: message, Evidence: evidence, Remedy: howto.Say(remedy), Script: command})
+		faults = append(faults, migration.Fault{Code: problem.CodeUnusable, Node: name, Message: message, Evidence: evidence, Remedy: howto.Say(remedy), Script: command})
 	}
 	if len(m.stopped) > 0 {
 		add("the web interface and API cannot manage this node without "+problem.AndList(m.stopped),
@@ -194,7 +196,7 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 	}
 	switch {
 	case len(m.missing) > 0:
-		command := UpdateCerts
+		command := migration.UpdateCerts
 		if slices.ContainsFunc(m.missing, isCertificateFile.MatchString) {
 			command = FinishJoin
 		}
@@ -214,9 +216,9 @@ func (m *member) findUnusable(name string) (faults []Fault) {
 	return faults
 }
 
-func (m *member) findUnconfigured(name string) (faults []Fault) {
-	for _, id := range slices.SortedFunc(maps.Keys(m.unconfigured), CompareGuestIDs) {
-		f := Fault{Code: problem.CodeGuests, Node: name}
+func (m *member) findUnconfigured(name string) (faults []migration.Fault) {
+	for _, id := range slices.SortedFunc(maps.Keys(m.unconfigured), pveconf.CompareGuestIDs) {
+		f := migration.Fault{Code: problem.CodeGuests, Node: name}
 		if file := m.unconfigured[id]; file != "" {
 			home := path.Base(path.Dir(path.Dir(file)))
 			f.Message = fmt.Sprintf(
@@ -238,18 +240,18 @@ func (m *member) findUnconfigured(name string) (faults []Fault) {
 }
 
 // addLoginFaults adds one fault for each reason why logins fail, unless the remedy for another fault of that node removes it.
-func (members Members) addLoginFaults(faults []Fault) []Fault {
+func (members Members) addLoginFaults(faults []migration.Fault) []migration.Fault {
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		source := members[name].ssh
 		for _, login := range source.Failed {
-			var target SSHState
+			var target migration.SSHState
 			if m := members[login.Node]; m != nil {
 				target = m.ssh
 			}
-			f := ExplainLogin(name, login, source, target)
+			f := migration.ExplainLogin(name, login, source, target)
 			f.Message = fmt.Sprintf("migration and replication will fail because %s", f.Message)
-			i := slices.IndexFunc(faults, func(other Fault) bool {
-				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == UpdateCerts)
+			i := slices.IndexFunc(faults, func(other migration.Fault) bool {
+				return other.Node == f.Node && (other.Message == f.Message || strings.HasSuffix(other.Script, FinishJoin) && f.Script == migration.UpdateCerts)
 			})
 			if i < 0 {
 				faults = append(faults, f)
@@ -278,9 +280,9 @@ func parseInactiveStorage(sec map[string]node.Section) (ids []string, err error)
 
 // findMissingStorage finds the local storage that is listed for a node, but is not there. A pool that has failed looks
 // the same, so the faults have no Script for --fix.
-func (members Members) findMissingStorage(v *view.View, name string) (faults []Fault) {
+func (members Members) findMissingStorage(v *view.View, name string) (faults []migration.Fault) {
 	n := v.Node(name)
-	for _, e := range ParseEntries(n.Facts.PVE.Files[StorageFile]) {
+	for _, e := range pveconf.ParseEntries(n.Facts.PVE.Files[pveconf.StorageFile]) {
 		if !slices.Contains(members[name].inactiveStorage, e.ID) {
 			continue
 		}
@@ -290,7 +292,7 @@ func (members Members) findMissingStorage(v *view.View, name string) (faults []F
 			unlist = howto.If("If the node is not meant to have the storage, restrict it to the nodes that do",
 				view.CommandOnNode(n, ssh.Quote("pvesm", "set", e.ID, "--nodes", strings.Join(others, ","))))
 		}
-		faults = append(faults, Fault{
+		faults = append(faults, migration.Fault{
 			Code: problem.CodeUnusable, Node: name, IsWarning: true,
 			Message:  fmt.Sprintf("local storage %s is listed for this node, but does not exist there or cannot be activated", e.ID),
 			Evidence: []string{fmt.Sprintf("pvesm status: %s %s inactive", e.ID, e.Kind)},
@@ -301,8 +303,8 @@ func (members Members) findMissingStorage(v *view.View, name string) (faults []F
 }
 
 // nodesWithStorage returns the nodes for which a storage is listed, except those that are known to lack it.
-func (members Members) nodesWithStorage(v *view.View, e Entry) []string {
-	listed := SplitNodeList(e.Text("nodes"))
+func (members Members) nodesWithStorage(v *view.View, e pveconf.Entry) []string {
+	listed := pveconf.SplitNodeList(e.Text("nodes"))
 	if len(listed) == 0 {
 		listed = view.NamesWithParked(v)
 	}

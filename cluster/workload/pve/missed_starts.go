@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -25,7 +26,7 @@ func withoutHAGuests(n *view.Node, ids []string) []string {
 	if len(ids) == 0 {
 		return nil
 	}
-	ha := HAOf(n.Facts.PVE)
+	ha := ha.HAOf(n.Facts.PVE)
 	return lists.Filter(ids, func(id string) bool { return ha.Err == nil && ha.Guest(id).State == "" })
 }
 

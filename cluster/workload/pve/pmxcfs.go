@@ -3,18 +3,21 @@ package pve
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/pveconf"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
-	"clusterctl/ssh"
 )
 
 // PublishStep returns the step that puts a configuration into /etc/pve. By then
@@ -43,13 +46,8 @@ func CheckWritable(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if !writable && ps.Err() == nil {
-		ps.Add(problem.CodePmxcfs, "", HowToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
+		ps.Add(problem.CodePmxcfs, "", pmxcfs.HowToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
 	}
-}
-
-// HowToCheckPmxcfs is the remedy for an /etc/pve that does not work.
-func HowToCheckPmxcfs() howto.Remedy {
-	return howto.Step("On each node, check the status of pmxcfs", howto.OnEvery("systemctl status pve-cluster"))
 }
 
 // CheckConf checks that /etc/pve on a node is that of the cluster, and has the cluster's
@@ -257,8 +255,8 @@ func guestsMovedFrom(f, source *node.Facts) (ids []string) {
 		return nil
 	}
 	for name := range source.PVE.Homes {
-		for _, file := range GuestFiles(source.PVE, name) {
-			if id := GuestNumber(file); !node.IsHostname(f.Hostname, name) && slices.Contains(f.PVE.Guests, id) {
+		for _, file := range guest.GuestFiles(source.PVE, name) {
+			if id := pveconf.GuestNumber(file); !node.IsHostname(f.Hostname, name) && slices.Contains(f.PVE.Guests, id) {
 				ids = append(ids, id)
 			}
 		}
@@ -318,7 +316,7 @@ func StopOldDatabases(j *view.Joining) []node.Step {
 	return []node.Step{{
 		ID: "database", What: fmt.Sprintf("stop pmxcfs on %s and back up the database", problem.AndList(nodes)), Class: node.ClassStop,
 		Do:   node.ActOn(nodes, op.SwitchPmxcfs(op.PmxcfsStopped)),
-		Undo: append([]node.Act{node.ActOn(nodes, restorePmxcfsOps()...)}, RestartActs(j, nodes)...),
+		Undo: append([]node.Act{node.ActOn(nodes, restorePmxcfsOps()...)}, ha.RestartActs(j, nodes)...),
 	}}
 }
 
@@ -334,32 +332,7 @@ func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFil
 		return []node.Step{joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes)}
 	}
 	first, others := joinPmxcfs(j, "pmxcfs", conf.Hash, true, nodes[:1]), joinPmxcfs(j, "pmxcfs-others", conf.Hash, false, nodes[1:])
-	return slices.Concat([]node.Step{first}, ImportSteps(j, nodes[:1]), []node.Step{others})
-}
-
-// HowToLeaveByHand follows Proxmox VE's manual. If corosync.conf were only removed, pmxcfs would
-// restore it from its database. If HA continued to run, it would start guests of the other
-// nodes there. After a boot without quorum, pve-guests is still waiting to start the node's own guests,
-// and local mode would let it. The configurations of the stale guests are moved to /root.
-func HowToLeaveByHand(v *view.View, stale ...StaleGuest) string {
-	if !v.IsPVE() {
-		return ""
-	}
-	commands := []string{
-		"systemctl kill pve-guests",
-		"systemctl disable --now pve-ha-lrm pve-ha-crm",
-		"systemctl stop pve-cluster corosync",
-		"pmxcfs -l",
-	}
-	for _, g := range stale {
-		commands = append(commands, ssh.Quote("mv", "--backup=numbered", "/etc/pve/local/"+g.File, "/root/"))
-	}
-	commands = append(commands,
-		"rm -r /etc/pve/corosync.conf /etc/corosync/*",
-		"kill $(cat /run/pve-cluster.pid)",
-		"systemctl start pve-cluster",
-	)
-	return strings.Join(commands, "; ")
+	return slices.Concat([]node.Step{first}, transfer.ImportSteps(j, nodes[:1]), []node.Step{others})
 }
 
 // joinPmxcfs returns the step that makes pmxcfs of nodes that of the cluster,
@@ -374,14 +347,14 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 	var undo []node.Act
 	leave := func(nodes []string, ops ...node.Op) {
 		if len(nodes) > 0 {
-			undo = append(undo, LeaveIfVacantAct(j, nodes, append(StopHAInUseOps(j, nodes), ops...)...))
+			undo = append(undo, ha.LeaveIfVacantAct(j, nodes, append(ha.StopHAInUseOps(j, nodes), ops...)...))
 		}
 	}
 	fresh := lists.Filter(nodes, func(name string) bool { return j.Members == nil || !HasOldDatabase(j, name) })
-	leave(fresh, slices.Concat(TransferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), TransferOps(j, fresh, op.ReturnOwnGuests))...)
+	leave(fresh, slices.Concat(transfer.TransferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transfer.TransferOps(j, fresh, op.ReturnOwnGuests))...)
 	leave(lists.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
-	before := append(StopHAInUseOps(j, nodes), TransferOps(j, nodes, op.CheckTransfer)...)
-	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, TransferOps(j, nodes, op.CheckArrival))...)
+	before := append(ha.StopHAInUseOps(j, nodes), transfer.TransferOps(j, nodes, op.CheckTransfer)...)
+	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, transfer.TransferOps(j, nodes, op.CheckArrival))...)
 	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 

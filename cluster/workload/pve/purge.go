@@ -1,12 +1,10 @@
 package pve
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +12,9 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
 	"clusterctl/ssh"
@@ -27,7 +28,7 @@ const PurgedDir = node.JournalDir + "/purged"
 type Leftovers struct {
 	pve    *node.PVE // what a node that stays has in /etc/pve
 	on     string    // the name of that node
-	ha     HAState
+	ha     ha.HAState
 	names  []string
 	up     []string          // the nodes that have answered
 	listed []string          // the nodes that have not left yet
@@ -53,7 +54,7 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	l := &Leftovers{names: names, keys: rootKeysOf(v)}
 	for _, name := range v.WritableMembers() {
 		if p := v.Node(name).Facts.PVE; l.pve == nil && !slices.Contains(names, name) && p.Homes != nil {
-			l.pve, l.on, l.files, l.ha = p, name, maps.Clone(p.Files), HAOf(p)
+			l.pve, l.on, l.files, l.ha = p, name, maps.Clone(p.Files), ha.HAOf(p)
 		}
 	}
 	if l.pve == nil {
@@ -84,7 +85,7 @@ func (l *Leftovers) findOfNode(name string) {
 		switch file {
 		case "priv/known_hosts":
 			l.knownHosts(file, name)
-		case ManagerStatusFile, CrmCommandsFile: // only HA writes them
+		case pveconf.ManagerStatusFile, pveconf.CrmCommandsFile: // only HA writes them
 		case node.PVEAuthorizedKeys:
 			if !slices.Contains(l.listed, name) { // otherwise PlanRevocation removes the key
 				l.removeLines(file, name, "root's key in authorized_keys", func(line string) bool { return l.keys.isRevoked(line, name, l.names) })
@@ -190,7 +191,7 @@ func (l *Leftovers) checkHome(name string) {
 		return
 	}
 	for _, file := range guests {
-		if !GuestConf.MatchString(path.Base(file)) {
+		if !pveconf.GuestConf.MatchString(path.Base(file)) {
 			l.noteRemaining(name,
 				howto.Step("On "+l.on+", review the file and then delete it", howto.On(l.on, ssh.Quote("rm", dir+"/"+file))),
 				"%s is not a guest configuration file and will remain in %s", file, dir)
@@ -201,7 +202,7 @@ func (l *Leftovers) checkHome(name string) {
 		}
 	}
 	purge := howto.Tool("delnode", "--purge", name)
-	if len(GuestFiles(l.pve, name)) > 0 {
+	if len(guest.GuestFiles(l.pve, name)) > 0 {
 		l.noteRemaining(name, howto.Step("After moving the guests to other nodes, purge the node", purge),
 			"%s cannot be removed while it contains guest configuration files", dir)
 	} else {
@@ -214,34 +215,34 @@ func (l *Leftovers) checkHome(name string) {
 func (l *Leftovers) noteGuest(name, file string) {
 	remedy, inHA := l.howToRecover(name, file)
 	l.noteRemaining(name, remedy, "the configuration of guest %s will remain in /etc/pve/nodes/%s%s",
-		GuestNumber(file), name, text.OrNothing("; ", inHA))
+		pveconf.GuestNumber(file), name, text.OrNothing("; ", inHA))
 }
 
 // howToRecover says how a guest in the directory of a former node gets to a member. That depends on HA, and inHA is
 // a clause about it, or "".
 func (l *Leftovers) howToRecover(name, file string) (remedy howto.Remedy, inHA string) {
-	id, haState := GuestIDOf(file), l.ha
+	id, haState := pveconf.GuestIDOf(file), l.ha
 	takeOver := func(command string) howto.Remedy {
 		return howto.Join(
 			howto.Step(fmt.Sprintf("Make sure that the guest is no longer running on %s, and that its disks are accessible from %s", name, l.on)),
 			howto.Step("Only then, recover the guest by running this command on "+l.on, howto.On(l.on, command)))
 	}
-	command := MoveGuestCommand(file, name, l.on)
-	if slices.ContainsFunc(ParseEntries(l.files[HAResourcesFile]), func(e Entry) bool { return e.Kind+":"+e.ID == id }) {
+	command := ha.MoveGuestCommand(file, name, l.on)
+	if slices.ContainsFunc(pveconf.ParseEntries(l.files[pveconf.HAResourcesFile]), func(e pveconf.Entry) bool { return e.Kind+":"+e.ID == id }) {
 		inHA = "the guest is managed by HA as " + id
 	}
 	switch {
 	case slices.Contains(l.up, name): // drain --offline would refuse
 		remedy = takeOver(command)
-	case inHA != "" && RequestedState(l.pve, id) != "ignored":
-		remedy = HowToRecoverWithoutHA(l.pve, id, name)
+	case inHA != "" && ha.RequestedState(l.pve, id) != "ignored":
+		remedy = guest.HowToRecoverWithoutHA(l.pve, id, name)
 	default:
-		remedy = HowToRecoverGuests(name)
+		remedy = guest.HowToRecoverGuests(name)
 	}
 	switch i := haState.FindGuest(id); {
 	case i < 0:
 	case haState.Guests[i].IsFrozen():
-		remedy = takeOver(command + " && " + HowToReset(l.pve, id, "ignored"))
+		remedy = takeOver(command + " && " + ha.HowToReset(l.pve, id, "ignored"))
 		inHA = fmt.Sprintf("HA will never recover %s because it is frozen", id)
 	case haState.Guests[i].Target != "":
 		remedy = howto.Step(fmt.Sprintf("Wait for HA to move the guest to %s (see ha-manager status)", haState.Guests[i].Target))
@@ -250,17 +251,6 @@ func (l *Leftovers) howToRecover(name, file string) (remedy howto.Remedy, inHA s
 	}
 	return remedy, inHA
 }
-
-// GuestNumber returns the VMID in the path of a guest's configuration.
-func GuestNumber(file string) string { return strings.TrimSuffix(path.Base(file), ".conf") }
-
-// MoveGuestCommand returns the command that gives the configuration of a guest to another node.
-func MoveGuestCommand(file, from, to string) string {
-	return ssh.Quote("mv", "/etc/pve/nodes/"+from+"/"+file, "/etc/pve/nodes/"+to+"/"+path.Dir(file)+"/")
-}
-
-// GuestConf matches the file name of a guest's configuration.
-var GuestConf = regexp.MustCompile(`^\d+\.conf$`)
 
 // nodeLists are the files whose entries may have a list of nodes. set and
 // remove are the commands that change such a list and delete such an entry.
@@ -275,11 +265,11 @@ var nodeLists = map[string]struct{ noun, set, remove string }{
 // its list of nodes cannot be edited safely.
 func (l *Leftovers) removeFromEntries(file, node string) {
 	var text strings.Builder
-	for _, e := range ParseEntries(l.files[file]) {
+	for _, e := range pveconf.ParseEntries(l.files[file]) {
 		switch list, listed := nodeLists[file]; {
 		case listed:
 			at, value := e.Value("nodes")
-			if !slices.ContainsFunc(SplitNodeList(value), func(item string) bool { return itemNode(item) == node }) {
+			if !slices.ContainsFunc(pveconf.SplitNodeList(value), func(item string) bool { return itemNode(item) == node }) {
 				break
 			}
 			rest := slices.DeleteFunc(strings.Split(value, ","), func(item string) bool { return itemNode(item) == node })
@@ -289,7 +279,7 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 					howto.Step(fmt.Sprintf("On %s, remove the %s if it is no longer needed", l.on, list.noun),
 						howto.On(l.on, fmt.Sprintf(list.remove, ssh.Quote(e.Kind), ssh.Quote(e.ID)))),
 					"%s %s is restricted to this node", list.noun, e.ID)
-			case len(SplitNodeList(others)) != len(rest):
+			case len(pveconf.SplitNodeList(others)) != len(rest):
 				l.noteRemaining(node, howto.Step("Remove the node from /etc/pve/"+file+" manually"),
 					"%s %s still lists this node (nodes %s)", list.noun, e.ID, value)
 			default:
@@ -331,7 +321,7 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 func (l *Leftovers) stayingGuests() (files []string) {
 	for home := range l.pve.Homes {
 		if !slices.Contains(l.names, home) {
-			files = append(files, GuestFiles(l.pve, home)...)
+			files = append(files, guest.GuestFiles(l.pve, home)...)
 		}
 	}
 	return files
@@ -489,64 +479,6 @@ func (l *Leftovers) PlanLatePurge(p *node.Plan) []node.Step {
 		})
 	}
 	return steps
-}
-
-// Entry is a part of a configuration file of Proxmox VE: `KIND: ID` and the
-// lines below it, up to an empty one. Lines outside of such a part are an entry
-// without kind and id.
-type Entry struct {
-	Kind, ID string
-	Lines    []string // with their line ends
-}
-
-var entryHead = regexp.MustCompile(`^([^\s:#]+):\s*(\S+)\s*$`)
-
-// ParseEntries splits a file such as storage.cfg. The entries have all lines of the text.
-func ParseEntries(text string) []Entry {
-	var all []Entry
-	open := false
-	for line := range strings.Lines(text) {
-		head := entryHead.FindStringSubmatch(line)
-		switch {
-		case head != nil:
-			all = append(all, Entry{Kind: head[1], ID: head[2]})
-			open = true
-		case len(all) == 0 || strings.TrimSpace(line) == "" && !open:
-			all, open = append(all, Entry{}), false
-		case strings.TrimSpace(line) == "":
-			open = false // an empty line belongs to the entry that it ends
-		}
-		e := &all[len(all)-1]
-		e.Lines = append(e.Lines, line)
-	}
-	return all
-}
-
-// EntryKey matches a line of an entry as Proxmox VE reads it
-// (PVE/SectionConfig.pm).
-var EntryKey = regexp.MustCompile(`^\s+(\S+)(?:\s+(.*\S))?\s*$`)
-
-// Value returns the index of the line that has a key, and the key's value. The
-// value is "" if the key is missing. A key without a value means 1.
-func (e Entry) Value(key string) (line int, value string) {
-	for i, l := range e.Lines {
-		if m := EntryKey.FindStringSubmatch(l); m != nil && m[1] == key && e.Kind != "" {
-			return i, cmp.Or(m[2], "1")
-		}
-	}
-	return 0, ""
-}
-
-// Text returns the value of a key, or "".
-func (e Entry) Text(key string) string {
-	_, value := e.Value(key)
-	return value
-}
-
-// SplitNodeList splits a list of nodes as Proxmox VE does, at commas,
-// semicolons and spaces.
-func SplitNodeList(list string) []string {
-	return strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(",; \t", r) })
 }
 
 // itemNode returns the node of a list item. The item may have a priority, as in

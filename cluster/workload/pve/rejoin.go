@@ -11,6 +11,9 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -136,15 +139,15 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 	replicas, errs := readReplicas(ctx, meeting, nodes)
 	for _, n := range meeting {
 		if err := errs[n.Name]; err != nil {
-			addUncompared(&ps, n, err, IsUnusable(err))
+			addUncompared(&ps, n, err, pmxcfs.IsUnusable(err))
 		}
 	}
-	meeting = lists.Filter(meeting, func(n *view.Node) bool { return replicas[n.Name].Files.Has(ConfFile) })
+	meeting = lists.Filter(meeting, func(n *view.Node) bool { return replicas[n.Name].Files.Has(pveconf.ConfFile) })
 	if len(meeting) == 0 {
 		return ps
 	}
 
-	leader := slices.MaxFunc(meeting, func(a, b *view.Node) int { return CompareReplicas(replicas[a.Name], replicas[b.Name]) })
+	leader := slices.MaxFunc(meeting, func(a, b *view.Node) int { return pmxcfs.CompareReplicas(replicas[a.Name], replicas[b.Name]) })
 	var restored []string
 	for _, n := range meeting {
 		restored = append(restored, replicas[n.Name].PossibleDeletions(replicas[leader.Name])...)
@@ -181,7 +184,7 @@ func addLostFiles(ps *problem.Problems, n *view.Node, winner string, files []str
 }
 
 // makeStandalone keeps a node's database from ever meeting another one. Its guests keep running.
-const makeStandalone = "systemctl stop " + LrmUnit + " " + CrmUnit + " corosync pve-cluster && pmxcfs -l && " + removeOwnConf
+const makeStandalone = "systemctl stop " + ha.LrmUnit + " " + ha.CrmUnit + " corosync pve-cluster && pmxcfs -l && " + removeOwnConf
 
 func howToRejoinSafely(v *view.View, n *view.Node, c comparison) howto.Remedy {
 	first := howto.None
@@ -210,17 +213,17 @@ func howToChooseSide() howto.Remedy {
 }
 
 // readReplicas reads the databases of nodes in parallel. Each node is in one of the two results.
-func readReplicas(ctx context.Context, of []*view.Node, nodes map[string]node.Node) (map[string]Replica, map[string]error) {
+func readReplicas(ctx context.Context, of []*view.Node, nodes map[string]node.Node) (map[string]pmxcfs.Replica, map[string]error) {
 	type answer struct {
-		replica Replica
+		replica pmxcfs.Replica
 		err     error
 	}
 	answers := remote.CollectAll(view.NamesOf(of), func(name string) answer {
-		r, err := ReadReplica(ctx, nodes[name])
+		r, err := pmxcfs.ReadReplica(ctx, nodes[name])
 		return answer{r, err}
 	})
 
-	replicas, errs := map[string]Replica{}, map[string]error{}
+	replicas, errs := map[string]pmxcfs.Replica{}, map[string]error{}
 	for _, n := range of {
 		a := answers[n.Name]
 		if a.err != nil {
@@ -246,7 +249,7 @@ func compareWith(ctx context.Context, source *view.Node, others []*view.Node, no
 			running, err = readRunningGuests(ctx, nodes[n.Name])
 		}
 		if err != nil {
-			all[n.Name] = comparison{err: err, isUnusable: IsUnusable(errs[n.Name])}
+			all[n.Name] = comparison{err: err, isUnusable: pmxcfs.IsUnusable(errs[n.Name])}
 		} else {
 			all[n.Name] = compareDatabase(replicas[n.Name], replicas[source.Name], n.Facts.Hostname, running)
 		}

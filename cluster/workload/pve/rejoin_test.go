@@ -1,25 +1,37 @@
-package pve
+package pve_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
+	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/ssh"
+	"clusterctl/test/pvetest"
 )
 
 // writtenReplica is a database that a test writes to as pmxcfs would. It answers the scripts that read it.
 type writtenReplica struct {
 	node.Node
-	Replica
-	err error // of reading it
+	files   pmxcfs.Database
+	writes  map[string]write
+	last    write
+	running string // the node's guests
+	err     error  // of reading it
+}
+
+type write struct {
+	version, time int
+	writer        node.ID
 }
 
 const threeNodes = "nodelist {\n node {\n  name: n1\n  nodeid: 1\n }\n node {\n  name: n2\n  nodeid: 2\n }\n" +
@@ -31,24 +43,24 @@ func clusterOfN1(id node.ID) string {
 
 // partedReplicas returns two copies of a database that has a guest.
 func partedReplicas(guest string) (n1, others *writtenReplica) {
-	others = &writtenReplica{Replica: Replica{Files: Database{}, writes: map[string]write{}}}
-	others.put(1, CAFile, "ca")
-	others.put(1, ConfFile, threeNodes)
+	others = &writtenReplica{files: pmxcfs.Database{}, writes: map[string]write{}}
+	others.put(1, pmxcfs.CAFile, "ca")
+	others.put(1, pveconf.ConfFile, threeNodes)
 	others.put(1, guest, "old")
 	others.beat(2, 1, 2, 3)
-	return &writtenReplica{Replica: Replica{Files: maps.Clone(others.Files), writes: maps.Clone(others.writes), last: others.last}}, others
+	return &writtenReplica{files: maps.Clone(others.files), writes: maps.Clone(others.writes), last: others.last}, others
 }
 
 func (r *writtenReplica) put(writer node.ID, file, content string) {
 	r.last = write{version: r.last.version + 1, time: r.last.time + 1, writer: writer}
-	r.Files[file], r.writes[file] = content, r.last
+	r.files[file], r.writes[file] = content, r.last
 }
 
 const oldGuest = "nodes/n1/lxc/100.conf"
 
 func (r *writtenReplica) removeOldGuest() {
 	r.last.version++
-	delete(r.Files, oldGuest)
+	delete(r.files, oldGuest)
 	delete(r.writes, oldGuest)
 }
 
@@ -65,11 +77,12 @@ func (r *writtenReplica) RunScript(_ context.Context, c ssh.Command) ([]byte, er
 		return nil, r.err
 	}
 	if c.Args[0] != "print_pve" {
-		return []byte("guests 0 0\n\nend 0 0\n\n"), nil
+		return pvetest.Answer(pvetest.Texts{"guests": r.running}), nil
 	}
 	rows := fmt.Appendf(nil, "||%d|%d|%d\n", r.last.version, r.last.time, r.last.writer)
-	for file, w := range r.writes {
-		rows = fmt.Appendf(rows, "%x|%x|%d|%d|%d\n", file, r.Files[file], w.version, w.time, w.writer)
+	for file := range r.files {
+		w := r.writes[file]
+		rows = fmt.Appendf(rows, "%x|%x|%d|%d|%d\n", file, r.files[file], w.version, w.time, w.writer)
 	}
 	return rows, nil
 }
@@ -125,7 +138,7 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1.beat(9, 1)
 		}, "diverged:n1", fine},
 		{"the node has created a guest under the id of another node", func(n1, others *writtenReplica) {
-			n1.put(0, ConfFile, clusterOfN1(2))
+			n1.put(0, pveconf.ConfFile, clusterOfN1(2))
 			n1.put(2, ownGuest, "own")
 			n1.put(2, "nodes/n1/lrm_status", "alone")
 			others.beat(600, 2, 3)
@@ -140,16 +153,16 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1.put(0, oldGuest, "with another disk")
 			others.beat(600, 2, 3)
 		}, refused, refused},
-		{"the node has its own corosync.conf, and more writes", func(n1, _ *writtenReplica) { n1.put(0, ConfFile, clusterOfN1(1)) }, refused, fine},
+		{"the node has its own corosync.conf, and more writes", func(n1, _ *writtenReplica) { n1.put(0, pveconf.ConfFile, clusterOfN1(1)) }, refused, fine},
 		{"the node was the last one up", func(n1, _ *writtenReplica) { n1.put(1, ownGuest, "own") }, "diverged:n1", fine},
 		{"the node has changed a setting", func(n1, others *writtenReplica) {
-			n1.put(1, UsersFile, "user:alice@pve")
+			n1.put(1, pveconf.UsersFile, "user:alice@pve")
 			n1.beat(1, 1)
 			others.beat(600, 2, 3)
 		}, "own-settings:n1", "own-settings:n1"},
 		{"the node's database was deleted", func(n1, _ *writtenReplica) {
-			n1.Replica = Replica{Files: Database{}, writes: map[string]write{}}
-			n1.put(0, ConfFile, threeNodes)
+			*n1 = writtenReplica{files: pmxcfs.Database{}, writes: map[string]write{}}
+			n1.put(0, pveconf.ConfFile, threeNodes)
 		}, fine, fine},
 		{"the node's database cannot be read", func(n1, _ *writtenReplica) { n1.err = errNoSQLite }, "diverged:n1", "diverged:n1"},
 	} {
@@ -157,7 +170,6 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1, others := partedReplicas(oldGuest)
 			tt.apart(n1, others)
 
-			v, both := stoppedPair()
 			nodes := map[string]node.Node{"n1": n1, "n2": others}
 			outcome := func(ps problem.Problems) string {
 				if ps.Err() != nil {
@@ -168,11 +180,10 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 				}
 				return fine
 			}
-			if got := checkAgainstCluster(t.Context(), v, both[1], both[:1], nodes); outcome(got) != tt.quorate {
+			if got := checkStart(t, pairWithout(t, "n1"), nodes, "n1"); outcome(got) != tt.quorate {
 				t.Errorf("with quorum: want %q, got %v", tt.quorate, got)
 			}
-			start := []node.Act{node.ActOn([]string{"n1", "n2"}, op.StartUnit("corosync"))}
-			if got := CheckRejoin(t.Context(), v, &node.Plan{}, start, nodes); outcome(got) != tt.cold {
+			if got := checkStart(t, pairWithout(t, "n1", "n2"), nodes, "n1", "n2"); outcome(got) != tt.cold {
 				t.Errorf("in a cold start: want %q, got %v", tt.cold, got)
 			}
 		})
@@ -195,12 +206,10 @@ func TestOnlyADatabaseThatPmxcfsCannotLoadNeedsNoComparison(t *testing.T) {
 	} {
 		n1, others := partedReplicas("nodes/n1/lxc/100.conf")
 		n1.err, others.err = tt.own, tt.source
-		v, both := stoppedPair()
-		both[0].Facts.PVE.Mounted = false
+		quorate, cold := pairWithout(t, "n1"), pairWithout(t, "n1", "n2")
+		quorate.Node("n1").Facts.PVE.Mounted, cold.Node("n1").Facts.PVE.Mounted = false, false
 		nodes := map[string]node.Node{"n1": n1, "n2": others}
-		for _, ps := range []problem.Problems{
-			checkAgainstCluster(t.Context(), v, both[1], both[:1], nodes), checkAgainstLeader(t.Context(), both, nodes),
-		} {
+		for _, ps := range []problem.Problems{checkStart(t, quorate, nodes, "n1"), checkStart(t, cold, nodes, "n1", "n2")} {
 			if (len(ps) > 0) != tt.isHarm || tt.isHarm && ps[0].Harm == "" {
 				t.Errorf("%s: got %v", tt.name, ps)
 			}
@@ -208,21 +217,28 @@ func TestOnlyADatabaseThatPmxcfsCannotLoadNeedsNoComparison(t *testing.T) {
 	}
 }
 
-func stoppedPair() (v *view.View, nodes []*view.Node) {
-	v = &view.View{Nodes: make([]view.Node, 2)}
-	v.Conf, _ = corosyncconf.Parse(node.ConfPath, []byte("totem {\n version: 2\n}\n"))
-	for i, name := range []string{"n1", "n2"} {
-		pve := &node.PVE{Mounted: true, Conf: node.FileState{Exists: true}}
-		v.Nodes[i] = view.Node{
-			Name: name, Conf: &corosyncconf.Node{Name: name, ID: node.ID(i + 1)}, Facts: &node.Facts{Node: name, Hostname: name, PVE: pve},
+// pairWithout returns a cluster of two nodes, in which corosync is stopped on some. The other keeps quorum.
+func pairWithout(t *testing.T, stopped ...string) *view.View {
+	t.Helper()
+	v := pvetest.View(t, 2, nil)
+	for _, n := range v.Nodes {
+		n.Facts.Hostname, n.Facts.PVE.Conf.Exists = n.Name, true
+		if slices.Contains(stopped, n.Name) {
+			n.Facts.Units, n.Facts.Runtime, n.Facts.PVE.Writable = nil, nil, false
 		}
-		nodes = append(nodes, &v.Nodes[i])
 	}
-	return v, nodes
+	return v
+}
+
+func checkStart(t *testing.T, v *view.View, nodes map[string]node.Node, names ...string) problem.Problems {
+	return pve.CheckRejoin(t.Context(), v, &node.Plan{}, []node.Act{node.ActOn(names, op.StartUnit("corosync"))}, nodes)
 }
 
 func TestWhichPlansLetAStoppedNodeRejoin(t *testing.T) {
-	v, nodes := stoppedPair()
+	v := pairWithout(t, "n1")
+	n1, others := partedReplicas(oldGuest)
+	n1.err = errNoSQLite // so every comparison is reported
+	nodes := map[string]node.Node{"n1": n1, "n2": others}
 	p := &node.Plan{}
 	start := op.StartUnit("corosync")
 	for _, tt := range []struct {
@@ -239,8 +255,8 @@ func TestWhichPlansLetAStoppedNodeRejoin(t *testing.T) {
 		{"the rollback of a start", "n1", []node.Op{op.ResetUnit("corosync")}, false},
 		{"a join without the database", "n1", []node.Op{start, op.SwitchPmxcfs(op.JoinWithoutDatabase)}, false},
 	} {
-		if got := letsRejoin(v, p, []node.Act{node.ActOn([]string{tt.on}, tt.ops...)}, nodes[0]); got != tt.want {
-			t.Errorf("%s: got %t", tt.name, got)
+		if got := pve.CheckRejoin(t.Context(), v, p, []node.Act{node.ActOn([]string{tt.on}, tt.ops...)}, nodes); (len(got) > 0) != tt.want {
+			t.Errorf("%s: got %v", tt.name, got)
 		}
 	}
 }

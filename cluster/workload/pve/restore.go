@@ -14,6 +14,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 )
 
@@ -37,7 +39,7 @@ func CheckRestore(ps *problem.Problems, a *backupfile.Archive, machines []*node.
 		case !isPVE && f.PVE != nil:
 			ps.Add(problem.CodeLayout, f.Node, howto.Step("Use a machine without Proxmox VE"),
 				"Proxmox VE is installed, but the backup is not from a Proxmox VE cluster")
-		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(GuestFiles(f.PVE, h)) > 0 }):
+		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(guest.GuestFiles(f.PVE, h)) > 0 }):
 			ps.Add(problem.CodeGuests, f.Node, howto.Step("Back up the guests with vzdump and remove them, or use another machine"),
 				"the configuration of the node's guests would be lost, because the backup replaces /etc/pve")
 		}
@@ -104,7 +106,7 @@ const restoreDisksFirst = "First restore the guests' disks."
 func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.Facts) {
 	held := map[string]map[string][]string{} // the ids by node and directory
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		match := SavedConf.FindStringSubmatch(name)
+		match := pveconf.SavedConf.FindStringSubmatch(name)
 		if match == nil {
 			continue
 		}
@@ -146,15 +148,15 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 
 // holdHA renames HA's list of guests. Without one, HA stays idle: it starts and moves nothing, and arms no watchdog.
 func holdHA(ps *problem.Problems, files map[string][]byte) {
-	const held = HAResourcesFile + ".restored"
-	if len(ParseEntries(string(files[HAResourcesFile]))) == 0 {
+	const held = pveconf.HAResourcesFile + ".restored"
+	if len(pveconf.ParseEntries(string(files[pveconf.HAResourcesFile]))) == 0 {
 		return
 	}
-	files[held] = files[HAResourcesFile]
-	delete(files, HAResourcesFile)
+	files[held] = files[pveconf.HAResourcesFile]
+	delete(files, pveconf.HAResourcesFile)
 	ps.Warn(problem.CodeAfterRestore, "",
 		howto.Join(
 			howto.Say(restoreDisksFirst),
-			howto.Step("Then re-enable HA from any cluster node", howto.OnAny("mv /etc/pve/"+held+" /etc/pve/"+HAResourcesFile))),
+			howto.Step("Then re-enable HA from any cluster node", howto.OnAny("mv /etc/pve/"+held+" /etc/pve/"+pveconf.HAResourcesFile))),
 		"HA will not start any guests, because its resource list will be renamed to %s", held)
 }

@@ -201,23 +201,3 @@ func (s Sides) SecretsSteps() []node.Step {
 		Do:   node.Act{Nodes: names, Ops: []node.Op{op.ReplacePVESecrets(ca, !s.isDestroyed)}, Soft: true},
 	}}
 }
-
-// ComesFrom reports whether a machine's database has the cluster's certificate authority, or had it until the machine left.
-func (db Database) ComesFrom(cluster Database) bool {
-	return cluster[CAFile] != "" && db[CAFile] == cluster[CAFile] || db.HasLeft(cluster)
-}
-
-// HasLeft reports whether the database has the note that clusterctl leaves on a node which departs from this cluster.
-func (db Database) HasLeft(cluster Database) bool {
-	return node.ParseDigests(db[op.DepartureFile])[CAFile] == node.Hash([]byte(cluster[CAFile]))
-}
-
-// withoutEditsOfDeparture drops the settings that differ from the cluster's only because the machine has left it, such as
-// shared storage that was disabled. Nobody has changed their files on the machine since.
-func (db Database) withoutEditsOfDeparture(missing Settings, cluster Database) Settings {
-	if !db.HasLeft(cluster) {
-		return missing
-	}
-	digests := node.ParseDigests(db[op.DepartureFile])
-	return lists.Filter(missing, func(s Setting) bool { return !s.Differs || digests[s.File] != node.Hash([]byte(db[s.File])) })
-}

@@ -10,6 +10,9 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -95,13 +98,13 @@ func standaloneSide(n *view.Node) []side {
 	if !n.IsRead() || n.Facts.PVE == nil {
 		return nil
 	}
-	return []side{{on: n, homes: lists.SortedSet([]string{HomeOf(n.Name), HomeOf(n.Facts.Hostname)})}}
+	return []side{{on: n, homes: lists.SortedSet([]string{pveconf.HomeOf(n.Name), pveconf.HomeOf(n.Facts.Hostname)})}}
 }
 
 func (s Sides) otherHomes(own side) []string {
 	var homes []string
 	for _, name := range view.NamesWithParked(s.v) {
-		homes = append(homes, HomeOf(name))
+		homes = append(homes, pveconf.HomeOf(name))
 	}
 	return lists.Without(lists.SortedSet(homes), own.homes)
 }
@@ -109,7 +112,7 @@ func (s Sides) otherHomes(own side) []string {
 // guestsIn returns the files of the guests that the side has in some directories.
 func (own side) guestsIn(homes ...string) (files []string) {
 	for _, home := range homes {
-		files = append(files, GuestFiles(own.on.Facts.PVE, home)...)
+		files = append(files, guest.GuestFiles(own.on.Facts.PVE, home)...)
 	}
 	return files
 }
@@ -142,7 +145,7 @@ func (s Sides) setAsideAct(isCluster bool) node.Act {
 		if own.isCluster == isCluster && (len(homes) > 0 || own.hasResourcesToIgnore() || s.hasClusterCopy(own)) {
 			act.Nodes = append(act.Nodes, own.on.Name)
 			if s.hasClusterCopy(own) { // first, while the storage still lists the other nodes
-				act.Ops = append(act.Ops, op.DisableSharedStorage(Shareable).On(own.on.Name))
+				act.Ops = append(act.Ops, op.DisableSharedStorage(pveconf.Shareable).On(own.on.Name))
 			}
 			act.Ops = append(act.Ops, op.SetAsideNodes(homes).On(own.on.Name))
 		}
@@ -153,11 +156,11 @@ func (s Sides) setAsideAct(isCluster bool) node.Act {
 // hasResourcesToIgnore reports whether the side loses HA, and has guests that Proxmox VE would leave to HA all the same.
 // That includes those whose state is disabled.
 func (own side) hasResourcesToIgnore() bool {
-	isManaged := func(e Entry) bool {
-		isIt := func(file string) bool { return GuestNumber(file) == e.ID }
+	isManaged := func(e pveconf.Entry) bool {
+		isIt := func(file string) bool { return pveconf.GuestNumber(file) == e.ID }
 		return e.Text("state") != "ignored" && slices.ContainsFunc(own.guestsIn(own.homes...), isIt)
 	}
-	return !own.isCluster && slices.ContainsFunc(ParseEntries(own.on.Facts.PVE.Files[HAResourcesFile]), isManaged)
+	return !own.isCluster && slices.ContainsFunc(pveconf.ParseEntries(own.on.Facts.PVE.Files[pveconf.HAResourcesFile]), isManaged)
 }
 
 // StandaloneSteps follow the step with LockOutOps on the same nodes. They need no undo, because that of LockOutOps restores
@@ -209,10 +212,10 @@ func (s Sides) WarnOfDuplicates(ps *problem.Problems) {
 	owners := s.owners()
 	for _, file := range slices.Sorted(maps.Keys(owners)) {
 		if len(owners[file]) > 1 {
-			ps.AddHarm(problem.CodeGuests, []string{GuestIDOf(file)}, "",
+			ps.AddHarm(problem.CodeGuests, []string{pveconf.GuestIDOf(file)}, "",
 				howto.Step("If it is the same guest, run it on one side only, and move the other side's file out of /etc/pve"),
 				"%s will remain on more than one side, because the copies of /etc/pve on %s disagree about its node",
-				GuestIDOf(file), problem.AndList(owners[file]))
+				pveconf.GuestIDOf(file), problem.AndList(owners[file]))
 		}
 	}
 }
@@ -226,7 +229,7 @@ func (s Sides) leftToDo() []howto.Remedy {
 		if orphaned := s.orphanedHomes(own); len(orphaned) > 0 {
 			left = append(left, howto.Step(fmt.Sprintf("On %s, /etc/pve/nodes still has the guests of %s. Decide where each of them will run, "+
 				"and remove its configuration and HA resource everywhere else", name, problem.AndList(orphaned))))
-		} else if !own.isCluster && len(RequestedOn(p, name)) > 0 {
+		} else if !own.isCluster && len(ha.RequestedOn(p, name)) > 0 {
 			left = append(left, howToResumeHA(p, name))
 		}
 		if guests := own.guestsIn(own.homes...); len(guests) > 0 && len(s.lostStorage(own)) > 0 {
@@ -243,9 +246,9 @@ func (s Sides) leftToDo() []howto.Remedy {
 
 // howToResumeHA gives the guests of a standalone node the states back that they had in the cluster.
 func howToResumeHA(p *node.PVE, name string) howto.Remedy {
-	commands := []howto.Command{howto.On(name, EnableHA)}
-	for _, id := range RequestedOn(p, name) {
-		commands = append(commands, howto.On(name, ssh.Quote("ha-manager", "set", id, "--state", RequestedState(p, id))))
+	commands := []howto.Command{howto.On(name, ha.EnableHA)}
+	for _, id := range ha.RequestedOn(p, name) {
+		commands = append(commands, howto.On(name, ssh.Quote("ha-manager", "set", id, "--state", ha.RequestedState(p, id))))
 	}
 	return howto.If("If HA should manage the guests of "+name+" again, enable it there and restore their states", commands...)
 }
@@ -253,7 +256,7 @@ func howToResumeHA(p *node.PVE, name string) howto.Remedy {
 // replicatedElsewhere names the replicas that the side's guests have on other sides.
 func (own side) replicatedElsewhere() (replicas []string) {
 	guests := own.guestsIn(own.homes...)
-	for _, job := range ParseEntries(own.on.Facts.PVE.Files["replication.cfg"]) {
+	for _, job := range pveconf.ParseEntries(own.on.Facts.PVE.Files["replication.cfg"]) {
 		number, _, _ := strings.Cut(job.ID, "-")
 		if target := job.Text("target"); replicates(job, guests) && !slices.Contains(own.homes, target) {
 			replicas = append(replicas, "guest "+number+" on "+target)
@@ -262,10 +265,6 @@ func (own side) replicatedElsewhere() (replicas []string) {
 	return replicas
 }
 
-// Shareable are the types of storage that several machines can use, even if
-// their entry does not say so.
-var Shareable = []string{"nfs", "cifs", "glusterfs", "cephfs", "rbd", "iscsi", "iscsidirect", "zfs", "drbd", "pbs", "esxi"}
-
 // sharedStorage lists the storages of Proxmox VE that the node shares with
 // other nodes.
 func sharedStorage(n *view.Node) []string {
@@ -273,12 +272,12 @@ func sharedStorage(n *view.Node) []string {
 		return nil
 	}
 	var shared []string
-	for _, e := range ParseEntries(n.Facts.PVE.Files["storage.cfg"]) {
+	for _, e := range pveconf.ParseEntries(n.Facts.PVE.Files["storage.cfg"]) {
 		_, says := e.Value("shared")
 		_, off := e.Value("disable")
 		_, nodes := e.Value("nodes")
-		only := SplitNodeList(nodes)
-		if (says == "1" || says == "" && slices.Contains(Shareable, e.Kind)) && off != "1" &&
+		only := pveconf.SplitNodeList(nodes)
+		if (says == "1" || says == "" && slices.Contains(pveconf.Shareable, e.Kind)) && off != "1" &&
 			(len(only) == 0 || slices.Contains(only, n.Name) && len(only) > 1) {
 			shared = append(shared, e.ID)
 		}
@@ -316,7 +315,7 @@ func LeftAfterSeparation(n *view.Node, v *view.View) []howto.Remedy {
 func (s Sides) lostCredentials() (files []string) {
 	for _, own := range s.sides {
 		lost := s.lostStorage(own)
-		for _, e := range ParseEntries(own.on.Facts.PVE.Files[StorageFile]) {
+		for _, e := range pveconf.ParseEntries(own.on.Facts.PVE.Files[pveconf.StorageFile]) {
 			if file := loginFileOf(e); file != "" && slices.Contains(lost, e.ID) {
 				files = lists.AppendNew(files, text.PrintableLine("/etc/pve/"+file))
 			}
@@ -326,12 +325,12 @@ func (s Sides) lostCredentials() (files []string) {
 }
 
 // loginFileOf returns the file below /etc/pve with the password or key of a storage, or "" if its type has none.
-func loginFileOf(e Entry) string {
+func loginFileOf(e pveconf.Entry) string {
 	switch e.Kind {
 	case "pbs", "cifs", "esxi":
 		return "priv/storage/" + e.ID + ".pw"
 	case "rbd":
-		return CephKeyringOf(e.ID)
+		return pveconf.CephKeyringOf(e.ID)
 	case "cephfs":
 		return "priv/ceph/" + e.ID + ".secret"
 	case "zfs":
@@ -357,6 +356,6 @@ func LockOutOps(v *view.View) (off, undo []node.Op) {
 	if !v.IsPVE() {
 		return nil, nil
 	}
-	return []node.Op{op.DisableUnit(LrmUnit), op.DisableUnit(CrmUnit), op.SwitchPmxcfs(op.PmxcfsAlone)},
-		[]node.Op{op.ResetBoot(LrmUnit), op.ResetBoot(CrmUnit), op.SwitchPmxcfs(op.PmxcfsAsBefore)}
+	return []node.Op{op.DisableUnit(ha.LrmUnit), op.DisableUnit(ha.CrmUnit), op.SwitchPmxcfs(op.PmxcfsAlone)},
+		[]node.Op{op.ResetBoot(ha.LrmUnit), op.ResetBoot(ha.CrmUnit), op.SwitchPmxcfs(op.PmxcfsAsBefore)}
 }

@@ -2,12 +2,14 @@ package pve
 
 import (
 	"maps"
-	"path"
 	"slices"
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -18,11 +20,6 @@ import (
 // A guest belongs to the node in whose directory its configuration is. After a change of the host name, or the removal of
 // a node, a directory may belong to no machine. qm list does not show its guests, but their disks are still there.
 
-// GuestFiles returns the configurations of guests in the directory of a node.
-func GuestFiles(p *node.PVE, name string) []string {
-	return lists.Filter(p.Homes[name], func(file string) bool { return GuestConf.MatchString(path.Base(file)) })
-}
-
 // checkNoStrayGuests refuses a joining node that has guests in another directory than its own, as pvecm add does.
 // Guests that another /etc/pve has too are not lost: that of source, or that of the cluster which the node has left.
 func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
@@ -31,9 +28,9 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 			continue
 		}
 		var ids []string
-		for _, file := range GuestFiles(f.PVE, name) {
+		for _, file := range guest.GuestFiles(f.PVE, name) {
 			if !isCopyFrom(source, f, name, file) {
-				ids = append(ids, GuestNumber(file))
+				ids = append(ids, pveconf.GuestNumber(file))
 			}
 		}
 		if len(ids) > 0 {
@@ -84,19 +81,19 @@ func FindStrayGuests(v *view.View) problem.Problems {
 		if isOwned || nodeOnceCalled(v, l.pve, name) != "" { // FindFormerNames reports the second case
 			continue
 		}
-		for _, file := range GuestFiles(l.pve, name) {
+		for _, file := range guest.GuestFiles(l.pve, name) {
 			remedy, inHA := l.howToRecover(name, file)
 			if inHA == "" {
 				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
 				renamed := howto.OrIf("If "+name+" is a former host name of "+l.on+", move the configuration to its directory",
-					view.CommandOnNode(v.Node(l.on), MoveGuestCommand(file, name, l.on)))
+					view.CommandOnNode(v.Node(l.on), ha.MoveGuestCommand(file, name, l.on)))
 				remedy = howto.Join(remedy, renamed, howto.OrIf(
 					"If the guest will stay on the removed node, move its configuration out of /etc/pve instead",
 					view.CommandOnNode(v.Node(l.on), aside)))
 			}
 			ps.Warn(problem.CodeLeftover, "", remedy,
 				"guest %s is configured in /etc/pve/nodes/%s, which does not belong to any cluster node%s",
-				GuestNumber(file), name, text.OrNothing("; ", inHA))
+				pveconf.GuestNumber(file), name, text.OrNothing("; ", inHA))
 		}
 	}
 	return ps
@@ -104,7 +101,7 @@ func FindStrayGuests(v *view.View) problem.Problems {
 
 // isStranded reports whether a guest stays on a node that answers, and so could be moved before the node leaves.
 func (l *Leftovers) isStranded(name, file string) bool {
-	i := l.ha.FindGuest(GuestIDOf(file))
+	i := l.ha.FindGuest(pveconf.GuestIDOf(file))
 	return slices.Contains(l.listed, name) && slices.Contains(l.up, name) && (i < 0 || !l.ha.Guests[i].IsActive())
 }
 
@@ -113,13 +110,13 @@ func (l *Leftovers) isStranded(name, file string) bool {
 func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
 	for _, name := range lists.Filter(l.names, func(name string) bool { return slices.Contains(l.up, name) }) {
 		var ids []string
-		for _, file := range GuestFiles(l.pve, name) {
+		for _, file := range guest.GuestFiles(l.pve, name) {
 			if l.isStranded(name, file) {
-				ids = append(ids, GuestIDOf(file))
+				ids = append(ids, pveconf.GuestIDOf(file))
 			}
 		}
 		if len(ids) > 0 {
-			slices.SortFunc(ids, CompareGuestIDs)
+			slices.SortFunc(ids, pveconf.CompareGuestIDs)
 			ps.AddHarm(problem.CodeGuests, ids, name, l.howToVacate(v, name, ids),
 				"the cluster will no longer be able to start, stop or migrate the guests left on this node: %s", problem.AndList(ids))
 		}

@@ -14,7 +14,7 @@ import (
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/migration"
 )
 
 // method is a method of Client that changes a cluster.
@@ -62,9 +62,9 @@ func SyncConf(s planner.SyncSpec, v *view.View, key []byte) (*node.Plan, error) 
 }
 
 // SetMigration also returns the setting that the plan would write.
-func SetMigration(s pve.MigrationSpec, v *view.View) (*node.Plan, pve.Migration, error) {
-	var after pve.Migration
-	set := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s pve.MigrationSpec) (t *cluster.Task, err error) {
+func SetMigration(s migration.MigrationSpec, v *view.View) (*node.Plan, migration.Migration, error) {
+	var after migration.Migration
+	set := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s migration.MigrationSpec) (t *cluster.Task, err error) {
 		t, after, err = c.SetMigration(ctx, seeds, s)
 		return t, err
 	}

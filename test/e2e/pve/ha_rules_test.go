@@ -32,7 +32,7 @@ func TestNodePVEHARules(t *testing.T) {
 	s.On("n1", "qm create 102 && ha-manager add vm:100 && ha-manager add vm:101 && ha-manager add vm:102 --state stopped")
 
 	s.part("the recorded schema is that of the programs", func(s guestSite) {
-		const dir = site.Root + "cluster/workload/pve/testdata/ha/"
+		const dir = site.Root + "cluster/workload/pve/guest/testdata/ha/"
 		recorded, err := os.ReadFile(dir + "schema.txt")
 		s.Try(errors.Join(err, s.Node("n1").CopyIn(dir+"schema.pl", "/root/schema.pl")))
 		if diff := cmp.Diff(string(recorded), s.On("n1", "perl /root/schema.pl")); diff != "" {

@@ -16,7 +16,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/operation"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
 )
@@ -61,8 +61,8 @@ func TestTheHAMasterRestsDuringTheUpdate(t *testing.T) {
 		return func(s node.Step) bool { return slices.Contains(s.Do.Ops, o) }
 	}
 	update := slices.IndexFunc(p.Steps, has(node.Op{Kind: op.KindInstallUpdates}))
-	if !slices.ContainsFunc(p.Steps[:update], has(node.Op{Kind: op.KindStopHAService, Unit: pve.CrmUnit})) ||
-		!slices.ContainsFunc(p.Steps[update:], has(op.StartUnitIfItRan(pve.CrmUnit))) {
+	if !slices.ContainsFunc(p.Steps[:update], has(node.Op{Kind: op.KindStopHAService, Unit: ha.CrmUnit})) ||
+		!slices.ContainsFunc(p.Steps[update:], has(op.StartUnitIfItRan(ha.CrmUnit))) {
 		t.Errorf("steps: %+v", p.Steps)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 )
@@ -200,7 +201,7 @@ func TestTheRepairOfPmxcfsStartsWhatHasFailedWithoutIt(t *testing.T) {
 	f := v.Node("n2").Facts
 	f.Hostname, f.PVE = "renamed", &node.PVE{}
 	f.Units["pve-cluster"] = node.Unit{Loaded: true, Enabled: true, Active: "failed"}
-	f.Units[pve.LrmUnit] = node.Unit{Loaded: true, Enabled: true, Active: "failed"}
+	f.Units[ha.LrmUnit] = node.Unit{Loaded: true, Enabled: true, Active: "failed"}
 
 	got, _ := repairOf(t, w, v)
 	if len(got) != 3 || !strings.HasPrefix(got[0], "hostnamectl set-hostname n2 && ") || got[1] != pve.ResumeBoot || got[2] != "start n2" {

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 )
 
 func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
@@ -16,14 +16,14 @@ func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
 	const isAdmin = "acl:1:/:alice@pve:Administrator:\n"
 	for _, tt := range []struct {
 		name, own, cluster, want string
-		files                    pve.Database
+		files                    pmxcfs.Database
 	}{
 		{name: "an administrator", own: alice + isAdmin, want: alice + "acl:1:/vms/100:alice@pve:Administrator:\n"},
 		{name: "a permission that does not propagate", own: alice + "acl:0:/vms:alice@pve:Administrator:\n", want: alice},
 		{name: "the cluster has that user", own: alice + isAdmin + "token:alice@pve!a:0:0::\n", cluster: alice},
 		{name: "it has a deleted user's permission", own: alice, cluster: isAdmin},
-		{name: "a second factor", own: alice + isAdmin, files: pve.Database{"priv/tfa.cfg": `{"users":{"alice@pve":{}}}`}},
-		{name: "an unknown realm", own: "user:eve@ad:1:0:\n", files: pve.Database{"domains.cfg": "ad: ad\n\tserver1 dc\n"}},
+		{name: "a second factor", own: alice + isAdmin, files: pmxcfs.Database{"priv/tfa.cfg": `{"users":{"alice@pve":{}}}`}},
+		{name: "an unknown realm", own: "user:eve@ad:1:0:\n", files: pmxcfs.Database{"domains.cfg": "ad: ad\n\tserver1 dc\n"}},
 		{
 			name: "root's token", own: "token:root@pam!a:0:0::\n",
 			want: "token:root@pam!a:0:1::\nacl:1:/vms/100:root@pam!a:Administrator:\n",
@@ -45,7 +45,7 @@ func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			own := installed("n2", tt.files)
 			own[vmFile], own["user.cfg"], own["priv/shadow.cfg"] = "scsi0: local-lvm:vm-100-disk-0\n", tt.own, "alice:secret:\n"
-			ps, transfers := checkJoin(t, installed("n1", pve.Database{"user.cfg": tt.cluster}), own)
+			ps, transfers := checkJoin(t, installed("n1", pmxcfs.Database{"user.cfg": tt.cluster}), own)
 			files := written(t, transfers[0])
 			if diff := cmp.Diff(tt.want, files["user.cfg"]); diff != "" || ps.Err() != nil {
 				t.Error(ps, diff)
@@ -69,7 +69,7 @@ func TestImportedUsersDoNotGainTheDisksOfALaterMachine(t *testing.T) {
 		alice + "role:R:Datastore.Allocate,Datastore.AllocateSpace,Datastore.Audit:\nacl:1:/storage:alice@pve:R:\n": "PVEDatastoreUser",
 		alice + "acl:1:/storage:alice@pve:PVEAuditor:\n":                                                            "PVEAuditor",
 	} {
-		_, first := checkJoin(t, installed("n1", nil), installed("n2", pve.Database{"storage.cfg": installedZFS, vmFile: onZFS, "user.cfg": access}))
+		_, first := checkJoin(t, installed("n1", nil), installed("n2", pmxcfs.Database{"storage.cfg": installedZFS, vmFile: onZFS, "user.cfg": access}))
 		files := written(t, first[0])
 		role := ""
 		if match := regexp.MustCompile(`acl:1:/storage/local-zfs:[^:]*:(.*):`).FindStringSubmatch(files["user.cfg"]); match != nil {
@@ -79,8 +79,8 @@ func TestImportedUsersDoNotGainTheDisksOfALaterMachine(t *testing.T) {
 			t.Errorf("%s: the cluster gets %s", access, files["user.cfg"])
 		}
 
-		cluster := installed("n1", pve.Database{"storage.cfg": strings.Replace(installedZFS, "\n", "\n\tnodes n1\n", 1), "user.cfg": files["user.cfg"]})
-		later := pve.Database{"storage.cfg": installedZFS, "nodes/n2/qemu-server/200.conf": strings.ReplaceAll(onZFS, "100", "200")}
+		cluster := installed("n1", pmxcfs.Database{"storage.cfg": strings.Replace(installedZFS, "\n", "\n\tnodes n1\n", 1), "user.cfg": files["user.cfg"]})
+		later := pmxcfs.Database{"storage.cfg": installedZFS, "nodes/n2/qemu-server/200.conf": strings.ReplaceAll(onZFS, "100", "200")}
 		if ps, _ := checkJoin(t, cluster, installed("n2", later)); ps.Err() != nil || ps.HasCode(problem.CodeGuestRights, "") {
 			t.Errorf("%s: %v", access, ps)
 		}
@@ -90,7 +90,7 @@ func TestImportedUsersDoNotGainTheDisksOfALaterMachine(t *testing.T) {
 func TestARoleThatCannotBeNarrowedIsKeptWithAWarning(t *testing.T) {
 	join := func(privileges string) (problem.Problems, string) {
 		access := "user:alice@pve:1:0::::::\nrole:R:" + privileges + ":\nacl:1:/storage:alice@pve:R:\n"
-		machine := pve.Database{"storage.cfg": installedZFS, vmFile: "scsi0: local-zfs:vm-100-disk-0\n", "user.cfg": access}
+		machine := pmxcfs.Database{"storage.cfg": installedZFS, vmFile: "scsi0: local-zfs:vm-100-disk-0\n", "user.cfg": access}
 		ps, transfers := checkJoin(t, installed("n1", nil), installed("n2", machine))
 		return ps, written(t, transfers[0])["user.cfg"]
 	}
@@ -114,8 +114,8 @@ func TestWhoeverGainsTheDisksOfALaterMachineIsNamed(t *testing.T) {
 		alice + "acl:1:/storage/local-zfs:alice@pve:PVEDatastoreUser:\n":                       false,
 		alice + "acl:1:/storage/local:alice@pve:Administrator:\nacl:1:/vms/200:alice@pve:R:\n": false,
 	} {
-		cluster := installed("n1", pve.Database{"storage.cfg": strings.Replace(installedZFS, "\n", "\n\tnodes n1\n", 1), "user.cfg": access})
-		ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{"storage.cfg": installedZFS, vmFile: "scsi0: local-zfs:vm-100-disk-0\n"}))
+		cluster := installed("n1", pmxcfs.Database{"storage.cfg": strings.Replace(installedZFS, "\n", "\n\tnodes n1\n", 1), "user.cfg": access})
+		ps, _ := checkJoin(t, cluster, installed("n2", pmxcfs.Database{"storage.cfg": installedZFS, vmFile: "scsi0: local-zfs:vm-100-disk-0\n"}))
 		if ps.Err() != nil || ps.HasCode(problem.CodeGuestRights, "") != isNamed {
 			t.Errorf("%s: %v", access, ps)
 		}

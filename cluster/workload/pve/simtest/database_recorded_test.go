@@ -13,18 +13,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/model/view"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 )
 
 // recordedDatabase returns a database of pmxcfs 9.1 from TestNodePVEKeepGuests, with placeholders for keys and certificates.
 // The machine n3 is called n2.
-func recordedDatabase(t *testing.T, name string) pve.Database {
+func recordedDatabase(t *testing.T, name string) pmxcfs.Database {
 	t.Helper()
 	text, err := os.ReadFile("../testdata/databases/" + name + ".json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var db pve.Database
+	var db pmxcfs.Database
 	if err := json.Unmarshal([]byte(strings.NewReplacer("n2", "n3", "n3", "n2").Replace(string(text))), &db); err != nil {
 		t.Fatal(err)
 	}
@@ -55,8 +55,8 @@ func TestRealGuestsAreTransferred(t *testing.T) {
 
 // The samples are the guests, jobs and storage of TestNodePVEGuestIDsChangeOnLVMThin, with the answers of the real lvm2 and ZFS.
 func TestRealMachinesWithTheSameGuestIDsJoinInEitherOrder(t *testing.T) {
-	machine := func(name, layout string) pve.Database {
-		db := pve.Database{}
+	machine := func(name, layout string) pmxcfs.Database {
+		db := pmxcfs.Database{}
 		for file, text := range recordedDatabase(t, layout) {
 			db[strings.Replace(file, "NODE", name, 1)] = text
 		}

@@ -11,7 +11,8 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/ssh"
 )
 
@@ -23,8 +24,8 @@ const (
 )
 
 // installed returns the database of a fresh installation, with more files.
-func installed(name string, more pve.Database) pve.Database {
-	db := pve.Database{
+func installed(name string, more pmxcfs.Database) pmxcfs.Database {
+	db := pmxcfs.Database{
 		"storage.cfg": installedLocal + installedLVM, "datacenter.cfg": "keyboard: " + name + "\n",
 		"user.cfg":    "user:root@pam:1:0:::" + name + "@example.org::\n",
 		"vzdump.cron": "# cluster wide vzdump cron schedule\n\nPATH=\"/usr/sbin:/usr/bin:/sbin:/bin\"\n\n",
@@ -44,15 +45,15 @@ func TestWhatOnlyANodeHasIsListed(t *testing.T) {
 	const vm = "nodes/n2/qemu-server/100.conf"
 	for _, tt := range []struct {
 		name         string
-		own, cluster pve.Database
+		own, cluster pmxcfs.Database
 		want         string
 	}{
 		{name: "a fresh installation"},
-		{name: "a fresh installation on ZFS", own: pve.Database{"storage.cfg": installedLocal + installedZFS}},
-		{name: "an installation without storage.cfg", own: pve.Database{"storage.cfg": ""}},
+		{name: "a fresh installation on ZFS", own: pmxcfs.Database{"storage.cfg": installedLocal + installedZFS}},
+		{name: "an installation without storage.cfg", own: pmxcfs.Database{"storage.cfg": ""}},
 		{
 			name: "storage, a job and a user",
-			own: pve.Database{
+			own: pmxcfs.Database{
 				"storage.cfg": installedLocal + installedZFS + nasStorage, "jobs.cfg": "vzdump: daily\n\tschedule 02:00\n\tall 1\n",
 				"user.cfg": "user:alice@pve:1:0:::::\nuser:root@pam:1:0::::::\n\nacl:1:/vms:alice@pve:PVEVMAdmin:\n", "datacenter.cfg": "",
 			},
@@ -60,39 +61,39 @@ func TestWhatOnlyANodeHasIsListed(t *testing.T) {
 		},
 		{
 			name:    "the same storage in another spelling",
-			own:     pve.Database{"storage.cfg": installedLocal + nasStorage},
-			cluster: pve.Database{"storage.cfg": strings.Replace(nasStorage, "images,backup", "backup,images\n\tnodes n1,n2", 1)},
+			own:     pmxcfs.Database{"storage.cfg": installedLocal + nasStorage},
+			cluster: pmxcfs.Database{"storage.cfg": strings.Replace(nasStorage, "images,backup", "backup,images\n\tnodes n1,n2", 1)},
 		},
 		{
 			name:    "storage that the cluster keeps from this node",
-			own:     pve.Database{"storage.cfg": installedLocal + nasStorage, "user.cfg": "", "datacenter.cfg": ""},
-			cluster: pve.Database{"storage.cfg": installedLocal + strings.Replace(nasStorage, "\n", "\n\tnodes n1\n", 1)},
+			own:     pmxcfs.Database{"storage.cfg": installedLocal + nasStorage, "user.cfg": "", "datacenter.cfg": ""},
+			cluster: pmxcfs.Database{"storage.cfg": installedLocal + strings.Replace(nasStorage, "\n", "\n\tnodes n1\n", 1)},
 			want:    "storage nas",
 		},
 		{
 			name: "firewall rules and unknown files",
-			own: pve.Database{
+			own: pmxcfs.Database{
 				"firewall/cluster.fw": "[OPTIONS]\nenable: 1\n", "priv/storage/nas.pw": "secret", "nodes/n2/config": "#notes\n",
 				"user.cfg": "", "datacenter.cfg": "",
 			},
-			cluster: pve.Database{"firewall/cluster.fw": "[OPTIONS]\n"},
+			cluster: pmxcfs.Database{"firewall/cluster.fw": "[OPTIONS]\n"},
 			want:    "file nodes/n2/config, priv/storage/nas.pw; firewall rules in firewall/cluster.fw (differs)",
 		},
 		{
 			name: "an old backup job",
-			own:  pve.Database{"vzdump.cron": "0 2 * * 6    root vzdump 100 --quiet 1\n", "user.cfg": "", "datacenter.cfg": ""},
+			own:  pmxcfs.Database{"vzdump.cron": "0 2 * * 6    root vzdump 100 --quiet 1\n", "user.cfg": "", "datacenter.cfg": ""},
 			want: `backup job "0 2 * * 6" in vzdump.cron`,
 		},
 		{
 			name:    "a guest whose id the cluster uses too",
-			own:     pve.Database{vm: "memory: 48\n", "user.cfg": "", "datacenter.cfg": ""},
-			cluster: pve.Database{"nodes/n1/qemu-server/100.conf": "memory: 48\n"},
+			own:     pmxcfs.Database{vm: "memory: 48\n", "user.cfg": "", "datacenter.cfg": ""},
+			cluster: pmxcfs.Database{"nodes/n1/qemu-server/100.conf": "memory: 48\n"},
 			want:    "guest vm:100 (differs)",
 		},
 		{
 			name:    "a former member's old copy of another node's guest",
-			own:     pve.Database{"nodes/n3/lxc/200.conf": "memory: 48\n", vm: "memory: 48\n", "pve-root-ca.pem": "of n1"},
-			cluster: pve.Database{"nodes/n1/lxc/200.conf": "memory: 64\n", vm: "memory: 48\n"},
+			own:     pmxcfs.Database{"nodes/n3/lxc/200.conf": "memory: 48\n", vm: "memory: 48\n", "pve-root-ca.pem": "of n1"},
+			cluster: pmxcfs.Database{"nodes/n1/lxc/200.conf": "memory: 64\n", vm: "memory: 48\n"},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -107,7 +108,7 @@ func TestWhatOnlyANodeHasIsListed(t *testing.T) {
 // entries whose names begin with a question mark; by default, it has no volumes and every storage.
 type databaseNode struct {
 	node.Node
-	db pve.Database
+	db pmxcfs.Database
 }
 
 func (n databaseNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
@@ -131,10 +132,10 @@ func (n databaseNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error
 }
 
 func TestAJoinWarnsOfWhatIsLostOrUnknown(t *testing.T) {
-	used := installed("n2", pve.Database{"status.cfg": "influxdb: metrics\n"})
+	used := installed("n2", pmxcfs.Database{"status.cfg": "influxdb: metrics\n"})
 	for _, tt := range []struct {
 		name         string
-		own, cluster pve.Database
+		own, cluster pmxcfs.Database
 		want         string
 	}{
 		{"a fresh machine needs no comparison", installed("n2", nil), nil, ""},
@@ -147,11 +148,11 @@ func TestAJoinWarnsOfWhatIsLostOrUnknown(t *testing.T) {
 			machines[0].PVE.Files = map[string]string{"storage.cfg": installedLocal + installedLVM}
 			nodes := map[string]node.Node{"n1": databaseNode{db: tt.cluster}, "n2": databaseNode{db: tt.own}}
 			var ps problem.Problems
-			pve.ReadForJoin(t.Context(), nil, machines, nodes).WarnOfLosses(&ps, machines)
+			transfer.ReadForJoin(t.Context(), nil, machines, nodes).WarnOfLosses(&ps, machines)
 			switch {
 			case tt.want == "" && len(ps) == 0:
 			case tt.want == "", len(ps) != 1, ps[0].Node != "n2", ps.Err() != nil,
-				!strings.Contains(ps[0].Message, tt.want), !strings.Contains(ps[0].Remedy.String(), pve.CopyDir):
+				!strings.Contains(ps[0].Message, tt.want), !strings.Contains(ps[0].Remedy.String(), transfer.CopyDir):
 				t.Errorf("%v, want %q", ps, tt.want)
 			}
 		})

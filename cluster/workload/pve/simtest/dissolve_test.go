@@ -15,7 +15,8 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/test/clustertest"
 )
 
@@ -47,7 +48,7 @@ func planAddOfN3(t *testing.T, w *clustertest.World, keepsGuests bool) (*node.Pl
 	facts[0].PVE.Guests = []string{"100"}
 	nodes := map[string]node.Node{"n1": databaseNode{db: w.Machine("n1").Database()}, "n3": databaseNode{db: w.Machine("n3").Database()}}
 	s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}, KeepGuests: keepsGuests}
-	s.Databases = pve.ReadForJoin(t.Context(), v, facts, nodes)
+	s.Databases = transfer.ReadForJoin(t.Context(), v, facts, nodes)
 	return planner.Add(s, v, facts, clustertest.Key, pacemaker.Handover{})
 }
 
@@ -129,8 +130,8 @@ func TestAGuestThatHACannotRecoverElsewhereIsRestrictedToItsNode(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			const storage = installedLocal + installedLVM
 			ps, j := checkedJoining(t, view.Joining{KeepsGuests: true},
-				installed("n1", pve.Database{"storage.cfg": storage + tt.clusterStorage, groups: tt.clusterGroups, "?release": tt.release}),
-				installed("n2", pve.Database{"storage.cfg": storage + nasStorage, "?release": tt.release, vmFile: tt.guest, resources: tt.resource}))
+				installed("n1", pmxcfs.Database{"storage.cfg": storage + tt.clusterStorage, groups: tt.clusterGroups, "?release": tt.release}),
+				installed("n2", pmxcfs.Database{"storage.cfg": storage + nasStorage, "?release": tt.release, vmFile: tt.guest, resources: tt.resource}))
 			if diff := cmp.Diff(tt.want, written(t, j.Arrivals[0])); diff != "" || len(ps) > 0 {
 				t.Error(ps, diff)
 			}
@@ -150,11 +151,11 @@ func TestAGuestIsRestrictedToTheNodesThatReachItsDisks(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ps, j := checkedJoining(t, view.Joining{KeepsGuests: true},
-				installed("n1", pve.Database{"storage.cfg": storage + strings.Replace(nasStorage, "\n", "\n\tnodes n1\n", 1), "?release": "9.1"}),
-				installed("n2", pve.Database{
+				installed("n1", pmxcfs.Database{"storage.cfg": storage + strings.Replace(nasStorage, "\n", "\n\tnodes n1\n", 1), "?release": "9.1"}),
+				installed("n2", pmxcfs.Database{
 					"storage.cfg": storage + nasStorage, "?release": "9.1", vmFile: "scsi0: nas:100/a.raw\n", "ha/resources.cfg": ownResource,
 				}),
-				installed("n3", pve.Database{"storage.cfg": storage, "?release": tt.thirdRelease}))
+				installed("n3", pmxcfs.Database{"storage.cfg": storage, "?release": tt.thirdRelease}))
 			files := written(t, j.Arrivals[0])
 			if !strings.Contains(files[tt.file], "\tnodes n1,n2\n") || ps.Err() != nil || ps.HasCode(problem.CodeGuests, "n2") != tt.isUncertain {
 				t.Error(ps, files)
@@ -164,8 +165,8 @@ func TestAGuestIsRestrictedToTheNodesThatReachItsDisks(t *testing.T) {
 }
 
 func TestAGuestDoesNotInheritAnHARule(t *testing.T) {
-	cluster := installed("n1", pve.Database{"ha/rules.cfg": "node-affinity: old\n\tnodes n1\n\tresources vm:100,vm:101\n"})
-	if ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{vmFile: "memory: 48\n"})); !ps.Errors().HasCode(problem.CodeGuests, "n2") {
+	cluster := installed("n1", pmxcfs.Database{"ha/rules.cfg": "node-affinity: old\n\tnodes n1\n\tresources vm:100,vm:101\n"})
+	if ps, _ := checkJoin(t, cluster, installed("n2", pmxcfs.Database{vmFile: "memory: 48\n"})); !ps.Errors().HasCode(problem.CodeGuests, "n2") {
 		t.Errorf("got %v", ps)
 	}
 }
@@ -193,7 +194,7 @@ func TestOnlyTheOldKeyOfAReinstalledNodeIsRevoked(t *testing.T) {
 			member.Homes["n2"] = nil
 		}
 		j := view.NewJoining(v, facts)
-		pve.Databases{}.CheckJoin(&problem.Problems{}, j)
+		transfer.Databases{}.CheckJoin(&problem.Problems{}, j)
 
 		var revoked []string
 		for _, arrival := range j.Arrivals {

@@ -10,11 +10,12 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/transfer"
 )
 
 // joinWithTakenID decides a join in which both machines have guest 100.
-func joinWithTakenID(t *testing.T, ids string, cluster, own pve.Database) (problem.Problems, []view.Transfer) {
+func joinWithTakenID(t *testing.T, ids string, cluster, own pmxcfs.Database) (problem.Problems, []view.Transfer) {
 	t.Helper()
 	cluster, own = installed("n1", cluster), installed("n2", own)
 	cluster["nodes/n1/qemu-server/100.conf"] = "memory: 32\n"
@@ -24,7 +25,7 @@ func joinWithTakenID(t *testing.T, ids string, cluster, own pve.Database) (probl
 }
 
 func TestANewGuestIDInheritsNothing(t *testing.T) {
-	for name, leftover := range map[string]pve.Database{
+	for name, leftover := range map[string]pmxcfs.Database{
 		"a guest":        {"nodes/n2/lxc/101.conf": "memory: 16\n"},
 		"a disk":         {"?volumes": "disk 101 local-lvm:vm-101-disk-0"},
 		"a backup":       {"?volumes": "protected 101 local:backup/vzdump-qemu-101-2026_01_01-00_00_00.vma"},
@@ -35,7 +36,7 @@ func TestANewGuestIDInheritsNothing(t *testing.T) {
 		"an HA resource": {"ha/resources.cfg": "vm: 101\n"},
 		"replication":    {"replication.cfg": "local: 101-0\n"},
 	} {
-		for _, sides := range [][2]pve.Database{{leftover, nil}, {nil, leftover}} {
+		for _, sides := range [][2]pmxcfs.Database{{leftover, nil}, {nil, leftover}} {
 			if ps, transfers := joinWithTakenID(t, "auto", sides[0], sides[1]); ps.Err() != nil || transfers[0].IDChanges[0].New != "102" {
 				t.Errorf("%s: %v %+v", name, ps, transfers[0].IDChanges)
 			}
@@ -47,7 +48,7 @@ func TestANewGuestIDInheritsNothing(t *testing.T) {
 }
 
 func TestSettingsFollowTheNewGuestID(t *testing.T) {
-	ps, transfers := joinWithTakenID(t, "100=500", nil, pve.Database{
+	ps, transfers := joinWithTakenID(t, "100=500", nil, pmxcfs.Database{
 		vmFile: "scsi0: local-lvm:vm-100-disk-0\nscsi1: local-lvm:vm-9999-disk-0\n", "firewall/100.fw": "[RULES]\n", "?running": "vm:100",
 		"jobs.cfg": "vzdump: j\n\tvmid 100\n", "user.cfg": "user:bob@pam:1:0::::::\npool:web::100::\nacl:1:/vms/100:bob@pam:PVEVMUser:\n",
 	})
@@ -72,8 +73,8 @@ func TestLinkedClonesFollowTheirTemplate(t *testing.T) {
 		return "scsi0: " + volume + "-disk-0\nunused0: " + volume + "-disk-1\n\n[before]\nscsi0: " + volume + "-disk-0\n"
 	}
 	const dir = "nodes/n2/qemu-server/"
-	cluster := pve.Database{}
-	own := pve.Database{"storage.cfg": installedZFS, "?running": "vm:300", "?volumes": "disk 150 local-zfs:base-150-disk-0"}
+	cluster := pmxcfs.Database{}
+	own := pmxcfs.Database{"storage.cfg": installedZFS, "?running": "vm:300", "?volumes": "disk 150 local-zfs:base-150-disk-0"}
 	for _, id := range []string{"100", "150", "200"} {
 		cluster["nodes/n1/qemu-server/"+id+".conf"] = "memory: 32\n"
 	}
@@ -115,13 +116,13 @@ func TestLinkedClonesFollowTheirTemplate(t *testing.T) {
 func TestHAFollowsTheNewGuestID(t *testing.T) {
 	machines := []*node.Facts{{Node: "n1", Hostname: "n1", PVE: &node.PVE{}}, {Node: "n2", Hostname: "n2", PVE: &node.PVE{Guests: []string{"100"}}}}
 	nodes := map[string]node.Node{
-		"n1": databaseNode{db: installed("n1", pve.Database{"nodes/n1/lxc/100.conf": "memory: 32\n"})},
-		"n2": databaseNode{db: installed("n2", pve.Database{vmFile: "memory: 48\n", "ha/resources.cfg": "vm: 100\n\tgroup own\n\tstate stopped\n"})},
+		"n1": databaseNode{db: installed("n1", pmxcfs.Database{"nodes/n1/lxc/100.conf": "memory: 32\n"})},
+		"n2": databaseNode{db: installed("n2", pmxcfs.Database{vmFile: "memory: 48\n", "ha/resources.cfg": "vm: 100\n\tgroup own\n\tstate stopped\n"})},
 	}
 	j := view.NewJoining(nil, machines)
 	j.KeepsGuests, j.GuestIDs = true, []string{"100=500"}
 	var ps problem.Problems
-	pve.ReadForJoin(t.Context(), nil, machines, nodes).CheckJoin(&ps, j)
+	transfer.ReadForJoin(t.Context(), nil, machines, nodes).CheckJoin(&ps, j)
 
 	if got, want := written(t, j.Arrivals[0])["ha/resources.cfg"], "vm: 500\n\tstate stopped\n"; got != want || ps.Err() != nil {
 		t.Errorf("got %q, want %q: %v", got, want, ps)
@@ -134,31 +135,31 @@ func TestHAFollowsTheNewGuestID(t *testing.T) {
 func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
 	const onThin, onTank = "scsi0: local-lvm:vm-100-disk-0\n", "scsi0: tank:100/vm-100-disk-0.qcow2\n"
 	for name, tt := range map[string]struct {
-		own   pve.Database
+		own   pmxcfs.Database
 		named string
 	}{
-		"NFS":         {pve.Database{vmFile: "[old]\nscsi0: nas:100/a.raw\n", "storage.cfg": nasStorage}, "nas:100/a.raw"},
-		"no storage":  {pve.Database{vmFile: onTank}, "tank:100/"},
-		"a base file": {pve.Database{vmFile: "scsi0: tank:100/base-100-disk-0.raw\n", "storage.cfg": tankStorage}, "base-100-disk-0"},
-		"a linked clone through another name of the pool": {pve.Database{
+		"NFS":         {pmxcfs.Database{vmFile: "[old]\nscsi0: nas:100/a.raw\n", "storage.cfg": nasStorage}, "nas:100/a.raw"},
+		"no storage":  {pmxcfs.Database{vmFile: onTank}, "tank:100/"},
+		"a base file": {pmxcfs.Database{vmFile: "scsi0: tank:100/base-100-disk-0.raw\n", "storage.cfg": tankStorage}, "base-100-disk-0"},
+		"a linked clone through another name of the pool": {pmxcfs.Database{
 			vmFile: "scsi0: local-zfs:base-100-disk-0\n", "storage.cfg": installedZFS + "\nzfspool: alias\n\tpool rpool/data\n",
 			"nodes/n2/qemu-server/300.conf": "scsi0: alias:base-100-disk-0/vm-300-disk-0\n",
 		}, "vm:300"},
-		"a disk of two guests": {pve.Database{vmFile: onThin, "nodes/n2/qemu-server/300.conf": onThin}, "vm:300"},
-		"a path":               {pve.Database{vmFile: onThin + "args: -hdb /dev/pve/vm-100-disk-0\n"}, "vm-100-disk-0"},
-		"an unlisted disk":     {pve.Database{vmFile: "unused0: local:100/a.raw\n"}, "local:100/a.raw"},
-		"a deleted image":      {pve.Database{"?missing": "vm:100 local:iso/a.iso"}, "local:iso/a.iso"},
-		"a pause":              {pve.Database{"?paused": "vm:100"}, "qm resume 100"},
-		"hibernation":          {pve.Database{vmFile: "lock: suspended\n"}, "qm start 100"},
-		"pending changes":      {pve.Database{vmFile: "\n[PENDING]\ncores: 2\n", "?running": "vm:100"}, "qm reboot 100"},
-		"no host name":         {pve.Database{vmFile: "ide2: local-lvm:vm-100-cloudinit,media=cdrom\n"}, "--name VM100"},
-		"storage inside a volume": {pve.Database{
+		"a disk of two guests": {pmxcfs.Database{vmFile: onThin, "nodes/n2/qemu-server/300.conf": onThin}, "vm:300"},
+		"a path":               {pmxcfs.Database{vmFile: onThin + "args: -hdb /dev/pve/vm-100-disk-0\n"}, "vm-100-disk-0"},
+		"an unlisted disk":     {pmxcfs.Database{vmFile: "unused0: local:100/a.raw\n"}, "local:100/a.raw"},
+		"a deleted image":      {pmxcfs.Database{"?missing": "vm:100 local:iso/a.iso"}, "local:iso/a.iso"},
+		"a pause":              {pmxcfs.Database{"?paused": "vm:100"}, "qm resume 100"},
+		"hibernation":          {pmxcfs.Database{vmFile: "lock: suspended\n"}, "qm start 100"},
+		"pending changes":      {pmxcfs.Database{vmFile: "\n[PENDING]\ncores: 2\n", "?running": "vm:100"}, "qm reboot 100"},
+		"no host name":         {pmxcfs.Database{vmFile: "ide2: local-lvm:vm-100-cloudinit,media=cdrom\n"}, "--name VM100"},
+		"storage inside a volume": {pmxcfs.Database{
 			vmFile: onThin, "storage.cfg": installedLVM + "dir: inner\n\tpath /rpool/vm-100-disk-0/share\n",
 		}, "inner"},
-		"too many backups to protect": {pve.Database{
+		"too many backups to protect": {pmxcfs.Database{
 			"?volumes": localBackup, "storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tmax-protected-backups 0\n",
 		}, "--max-protected-backups 1"},
-		"unknown backups": {pve.Database{"?volumes": "unread backup nas"}, "nas"},
+		"unknown backups": {pmxcfs.Database{"?volumes": "unread backup nas"}, "nas"},
 	} {
 		ps, _ := joinWithTakenID(t, "auto", nil, tt.own)
 		if errs := ps.Errors(); len(errs) != 1 || !errs.HasCode(problem.CodeGuestID, "n2") || !strings.Contains(errs.Error(), tt.named) {
@@ -170,7 +171,7 @@ func TestUntestedChangesOfAGuestIDAreRefused(t *testing.T) {
 func TestOneStorageOptionPreventsAChangeOfAGuestID(t *testing.T) {
 	const disk = "tank:100/vm-100-disk-0.qcow2"
 	for option, isRefused := range map[string]bool{"shared 0": false, "shared 1": true, "snapshot-as-volume-chain 1": true, "disable 1": true} {
-		ps, _ := joinWithTakenID(t, "auto", nil, pve.Database{
+		ps, _ := joinWithTakenID(t, "auto", nil, pmxcfs.Database{
 			vmFile: "scsi0: " + disk + "\n", "?volumes": "disk 100 " + disk, "storage.cfg": "dir: tank\n\tpath /tank\n\t" + option + "\n",
 		})
 		if ps.Errors().HasCode(problem.CodeGuestID, "n2") != isRefused {
@@ -180,7 +181,7 @@ func TestOneStorageOptionPreventsAChangeOfAGuestID(t *testing.T) {
 }
 
 func TestAGuestIDChangesOnlyAsAsked(t *testing.T) {
-	formerMember := pve.Database{"pve-root-ca.pem": "of n1"} // its guest may be the cluster's
+	formerMember := pmxcfs.Database{"pve-root-ca.pem": "of n1"} // its guest may be the cluster's
 	if ps, _ := joinWithTakenID(t, "auto", nil, formerMember); ps.Err() == nil {
 		t.Error("auto has made a second guest of a former member's")
 	}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -126,7 +127,7 @@ func TestPausesOfHAAreReported(t *testing.T) {
 		t.Errorf("maintenance mode: %s", got)
 	}
 	w := worldWithHA(t, recordedStarted, "")
-	w.Machine("n1").Stop(pve.LrmUnit)
+	w.Machine("n1").Stop(ha.LrmUnit)
 	if got := diagnose(w); !strings.Contains(got, "HA has frozen vm:101") {
 		t.Errorf("frozen guest: %s", got)
 	}
@@ -184,7 +185,7 @@ func TestDelnodeAllowsGuestsThatOnlyAnOldCopyOfPVEHas(t *testing.T) {
 	v := viewWithHA(t, recordedStarted, "")
 	f := v.Nodes[2].Facts
 	f.PVE.Writable, f.PVE.Watchdog, f.PVE.Files = false, false, map[string]string{"ha/manager_status": recordedMigrating}
-	delete(f.Units, pve.LrmUnit)
+	delete(f.Units, ha.LrmUnit)
 	p, err := clustertest.HAPlans["delnode"](v)
 	if err != nil {
 		t.Fatal(err)

@@ -11,15 +11,16 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/test/clustertest"
 )
 
 func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 	for _, command := range []string{"add", "create"} {
 		w := clustertest.WithPVE(t, 2, 4)
-		first := installed("n1", pve.Database{"nodes/n1/qemu-server/100.conf": "x", "storage.cfg": "dir: tank\n\tpath /tank\n"})
-		own := installed("n4", pve.Database{"nodes/n4/qemu-server/100.conf": "scsi0: tank:100/a.raw\n", "storage.cfg": tankStorage})
+		first := installed("n1", pmxcfs.Database{"nodes/n1/qemu-server/100.conf": "x", "storage.cfg": "dir: tank\n\tpath /tank\n"})
+		own := installed("n4", pmxcfs.Database{"nodes/n4/qemu-server/100.conf": "scsi0: tank:100/a.raw\n", "storage.cfg": tankStorage})
 		own["?volumes"] = "disk 100 tank:100/a.raw"
 		nodes := map[string]node.Node{"n1": databaseNode{db: first}, "n3": databaseNode{db: first}, "n4": databaseNode{db: own}}
 		v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
@@ -29,12 +30,12 @@ func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 			var err error
 			if command == "add" {
 				s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n4"}}, KeepGuests: keepsGuests}
-				s.Databases = pve.ReadForJoin(t.Context(), v, facts[1:], nodes)
+				s.Databases = transfer.ReadForJoin(t.Context(), v, facts[1:], nodes)
 				_, err = planner.Add(s, v, facts[1:], clustertest.Key, pacemaker.Handover{})
 			} else {
 				s := clustertest.Request("n3", "n4")
 				s.KeepGuests = keepsGuests
-				s.Databases = pve.ReadForJoin(t.Context(), nil, facts, nodes)
+				s.Databases = transfer.ReadForJoin(t.Context(), nil, facts, nodes)
 				_, err = planner.Create(s, facts, clustertest.Key)
 			}
 			return problem.ProblemsOf(err).Errors()
@@ -53,8 +54,8 @@ func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 }
 
 func TestMachinesAreOfferedDifferentGuestIDs(t *testing.T) {
-	machine := func(name string, ids ...string) pve.Database {
-		db := pve.Database{}
+	machine := func(name string, ids ...string) pmxcfs.Database {
+		db := pmxcfs.Database{}
 		for _, id := range ids {
 			db["nodes/"+name+"/qemu-server/"+id+".conf"] = "memory: 48\n"
 		}

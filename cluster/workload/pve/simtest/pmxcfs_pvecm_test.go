@@ -6,7 +6,7 @@ import (
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -26,7 +26,7 @@ func TestCreateWarnsOfHAThatIsDisabled(t *testing.T) {
 	w.Machine("n1").Virtualize()
 	for _, isEnabled := range []bool{true, false} {
 		facts := w.Facts()
-		facts[0].Units[pve.LrmUnit] = node.Unit{Loaded: true, Active: "inactive", Enabled: isEnabled}
+		facts[0].Units[ha.LrmUnit] = node.Unit{Loaded: true, Active: "inactive", Enabled: isEnabled}
 		got := describePlan(dryrun.Create(clustertest.Request("n1"), facts))
 		if strings.Contains(got, "HA is disabled (usually because") == isEnabled {
 			t.Errorf("enabled %v: %s", isEnabled, got)
@@ -37,7 +37,7 @@ func TestCreateWarnsOfHAThatIsDisabled(t *testing.T) {
 func TestDoctorFindsGuestsOfAnHAThatIsDisabledEverywhere(t *testing.T) {
 	v := worldWithHA(t, "", "").ExaminedView(t)
 	for _, n := range v.Nodes {
-		n.Facts.Units[pve.LrmUnit] = node.Unit{Loaded: true, Active: "inactive"}
+		n.Facts.Units[ha.LrmUnit] = node.Unit{Loaded: true, Active: "inactive"}
 	}
 	if got := clustertest.Describe(clustertest.Diagnose(v)); !strings.Contains(got, "HA is disabled and is not protecting vm:102") {
 		t.Error(got)

@@ -11,7 +11,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 	"clusterctl/test/randompve"
 )
 
@@ -52,7 +52,7 @@ type datacenter struct {
 
 var guestFile = regexp.MustCompile(`/(\d+)\.conf$`)
 
-func datacenterOf(node string, db pve.Database) *datacenter {
+func datacenterOf(node string, db pmxcfs.Database) *datacenter {
 	d := &datacenter{
 		storages: parseSections(db["storage.cfg"]), jobs: parseSections(db["jobs.cfg"]), access: db["user.cfg"],
 		guests: map[string]string{}, defaults: map[string]string{node: strings.TrimSpace(strings.TrimPrefix(db["?vzdump"], "prune-backups: "))},
@@ -142,7 +142,7 @@ func (d *datacenter) reaches(user, guest string) bool {
 }
 
 // databaseOf adds what databaseNode needs to answer for the machine.
-func databaseOf(m randompve.Machine) pve.Database {
+func databaseOf(m randompve.Machine) pmxcfs.Database {
 	db := installed(m.Name, m.Files)
 	db["?vzdump"] = m.VzdumpConf
 	for _, disk := range m.Disks {

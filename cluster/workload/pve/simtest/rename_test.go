@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/test/clustertest"
 )
 
@@ -94,7 +95,7 @@ func TestARenameWarnsOfTheNewHome(t *testing.T) {
 
 func TestARenameWaitsForFrozenGuests(t *testing.T) {
 	v := (*view.View)(clustertest.WithHAGuests(t).ExaminedView(t))
-	v.Node("n3").Facts.Units[pve.LrmUnit] = node.Unit{}
+	v.Node("n3").Facts.Units[ha.LrmUnit] = node.Unit{}
 	for status, isAwaited := range map[string]bool{
 		`"node":"n2","state":"started"`: false,
 		`"node":"n2","state":"freeze"`:  true,
@@ -158,7 +159,7 @@ func TestAGuestThatWasStoppedDuringARunIsNamed(t *testing.T) {
 		f.PVE.Files["ha/resources.cfg"] = "vm: 100\n\tstate started\n\nvm: 200\n\tstate stopped\n\nvm: 300\n\tstate stopped\n"
 	}
 	var ps problem.Problems
-	pve.WarnOfStoppedSince(&ps, v, []string{"vm:100", "vm:200"})
+	ha.WarnOfStoppedSince(&ps, v, []string{"vm:100", "vm:200"})
 	if len(ps) != 1 || !strings.Contains(ps[0].Remedy.String(), "ha-manager set vm:200 --state started") {
 		t.Errorf("got %+v", ps)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 )
 
 func harmWords(ps problem.Problems) (words []string) {
@@ -31,8 +31,8 @@ func TestAPlainJoinComparesTheReleases(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ps, _ := checkJoinWith(t, view.Joining{},
-				installed("n1", pve.Database{"?release": "9.1", "storage.cfg": installedLocal + tt.storage}),
-				installed("n2", pve.Database{"?release": tt.release, "storage.cfg": installedLocal}))
+				installed("n1", pmxcfs.Database{"?release": "9.1", "storage.cfg": installedLocal + tt.storage}),
+				installed("n2", pmxcfs.Database{"?release": tt.release, "storage.cfg": installedLocal}))
 			if ps.HasCode(problem.CodeVersion, "n2") != tt.warns || !slices.Equal(harmWords(ps), tt.harms) || ps.Err() != nil {
 				t.Error(ps, harmWords(ps))
 			}
@@ -44,33 +44,33 @@ func TestTheHarmsOfAJoinWithGuests(t *testing.T) {
 	const owner = "user:ann@pve:1:0::::::\nacl:1:/vms/100:ann@pve:PVEVMUser:\n"
 	for _, tt := range []struct {
 		name, guest, want string
-		own, cluster      pve.Database
+		own, cluster      pmxcfs.Database
 		ids               []string
 	}{
 		{
 			name: "a disk that is named after another guest", guest: "scsi0: local-lvm:vm-200-disk-0\n",
-			cluster: pve.Database{"nodes/n1/qemu-server/200.conf": "memory: 48\n"}, want: "guests:local-lvm:vm-200-disk-0",
+			cluster: pmxcfs.Database{"nodes/n1/qemu-server/200.conf": "memory: 48\n"}, want: "guests:local-lvm:vm-200-disk-0",
 		},
 		{
 			name: "firewall rules that begin to apply", want: "guests:vm:100",
-			own: pve.Database{"firewall/100.fw": firewallOn}, cluster: pve.Database{"firewall/cluster.fw": firewallOn},
+			own: pmxcfs.Database{"firewall/100.fw": firewallOn}, cluster: pmxcfs.Database{"firewall/cluster.fw": firewallOn},
 		},
 		{
 			name: "perhaps one storage with two names", guest: "scsi0: nas:100/a.raw\n", want: "guests:nas",
-			own:     pve.Database{"storage.cfg": installedLocal + nasStorage},
-			cluster: pve.Database{"storage.cfg": installedLocal + strings.Replace(filerStorage, "10.0.0.9", "filer.example.org", 1)},
+			own:     pmxcfs.Database{"storage.cfg": installedLocal + nasStorage},
+			cluster: pmxcfs.Database{"storage.cfg": installedLocal + strings.Replace(filerStorage, "10.0.0.9", "filer.example.org", 1)},
 		},
 		{
 			name: "an old job that prunes", want: "guest-backups:vm:100",
-			cluster: pve.Database{"vzdump.cron": "0 2 * * * root vzdump --all 1 --node n1\n"},
+			cluster: pmxcfs.Database{"vzdump.cron": "0 2 * * * root vzdump --all 1 --node n1\n"},
 		},
 		{
 			name: "backups that keep the ID of another owner's guest", ids: []string{"auto"}, want: "guest-rights:vm:100",
-			own: pve.Database{"?volumes": localBackup}, cluster: pve.Database{"nodes/n1/lxc/100.conf": "memory: 64\n", "user.cfg": owner},
+			own: pmxcfs.Database{"?volumes": localBackup}, cluster: pmxcfs.Database{"nodes/n1/lxc/100.conf": "memory: 64\n", "user.cfg": owner},
 		},
 		{
 			name: "backups that only root can restore", ids: []string{"auto"},
-			own: pve.Database{"?volumes": localBackup}, cluster: pve.Database{"nodes/n1/lxc/100.conf": "memory: 64\n"},
+			own: pmxcfs.Database{"?volumes": localBackup}, cluster: pmxcfs.Database{"nodes/n1/lxc/100.conf": "memory: 64\n"},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -85,8 +85,8 @@ func TestTheHarmsOfAJoinWithGuests(t *testing.T) {
 }
 
 // withRBD returns the files of an external RBD storage, as release 9 writes them.
-func withRBD(name, pool, key string) pve.Database {
-	return pve.Database{
+func withRBD(name, pool, key string) pmxcfs.Database {
+	return pmxcfs.Database{
 		"storage.cfg":                    installedLocal + "rbd: " + name + "\n\tmonhost 10.0.0.7\n\tpool " + pool + "\n\tcontent images\n",
 		"priv/ceph/" + name + ".keyring": key,
 		"priv/ceph/" + name + ".conf":    "[global]\n\tkeyring = /etc/pve/priv/ceph/" + name + ".keyring\n\n",

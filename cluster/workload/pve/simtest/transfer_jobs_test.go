@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 )
 
 // A job for all guests takes whatever is on its node when it runs, and prunes by storage and guest id.
@@ -30,15 +30,15 @@ func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
 		excluded = "theirs exclude - 100"
 		backup   = "backup 100 pbs:backup/vm/100/2026-01-01T00:00:00Z"
 	)
-	withStorage := func(storage, jobs string) pve.Database {
-		return pve.Database{"storage.cfg": installedLocal + installedLVM + storage, "jobs.cfg": jobs}
+	withStorage := func(storage, jobs string) pmxcfs.Database {
+		return pmxcfs.Database{"storage.cfg": installedLocal + installedLVM + storage, "jobs.cfg": jobs}
 	}
 	withBackups := withStorage(pbsStorage, "")
 	withBackups["?volumes"] = backup
 
 	for _, tt := range []struct {
 		name         string
-		own, cluster pve.Database
+		own, cluster pmxcfs.Database
 		want         string // what is written to jobs.cfg
 	}{
 		{
@@ -77,7 +77,7 @@ func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
 		{"that node's vzdump.conf decides what it keeps", withBackups, withStorage(pbsStorage, theirAll+toPBS+onN1), excluded},
 		{"that job keeps everything", withBackups, withStorage(pbsStorage, theirAll+toPBS+"\tprune-backups keep-all=1\n"+onN1), ""},
 		{"that job prunes its node's local storage", withBackups, withStorage(pbsStorage, theirAll+toLocal+keepTwo+onN1), ""},
-		{"the machine lacks that job's storage", pve.Database{"?volumes": localBackup}, withStorage(pbsStorage, theirAll+toPBS+keepTwo+onN1), ""},
+		{"the machine lacks that job's storage", pmxcfs.Database{"?volumes": localBackup}, withStorage(pbsStorage, theirAll+toPBS+keepTwo+onN1), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			machine := installed("n2", tt.own)
@@ -94,8 +94,8 @@ func TestNoJobPrunesTheBackupsOfAGuestThatMigrates(t *testing.T) {
 }
 
 func TestAnOldJobOfAnotherNodeIsWarnedOf(t *testing.T) {
-	cluster := installed("n1", pve.Database{"vzdump.cron": "0 2 * * 6 root vzdump --all 1 --node n1\n"})
-	ps, _ := checkJoin(t, cluster, installed("n2", pve.Database{vmFile: "memory: 48\n"}))
+	cluster := installed("n1", pmxcfs.Database{"vzdump.cron": "0 2 * * 6 root vzdump --all 1 --node n1\n"})
+	ps, _ := checkJoin(t, cluster, installed("n2", pmxcfs.Database{vmFile: "memory: 48\n"}))
 	if ps.Err() != nil || !ps.HasCode(problem.CodeGuestBackups, "n2") {
 		t.Errorf("the problems are %v", ps)
 	}
@@ -104,9 +104,9 @@ func TestAnOldJobOfAnotherNodeIsWarnedOf(t *testing.T) {
 func TestAMergedJobDoesNotReachTheGuestsOfAnEarlierMachine(t *testing.T) {
 	const job = "vzdump: daily\n\tall 1\n\tstorage local\n\tprune-backups keep-last=3\n"
 	ps, transfers := checkJoin(t,
-		installed("n1", pve.Database{"jobs.cfg": job + "\tnode n1\n"}),
-		installed("n2", pve.Database{vmFile: "memory: 48\n", "?volumes": localBackup}),
-		installed("n3", pve.Database{"nodes/n3/qemu-server/300.conf": "memory: 48\n", "jobs.cfg": job}))
+		installed("n1", pmxcfs.Database{"jobs.cfg": job + "\tnode n1\n"}),
+		installed("n2", pmxcfs.Database{vmFile: "memory: 48\n", "?volumes": localBackup}),
+		installed("n3", pmxcfs.Database{"nodes/n3/qemu-server/300.conf": "memory: 48\n", "jobs.cfg": job}))
 	if ps.Err() != nil {
 		t.Fatal(ps)
 	}
@@ -130,8 +130,8 @@ func TestEachJobForAllGuestsCoversNewOnes(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, transfers := checkJoin(t,
-				installed("n1", pve.Database{"storage.cfg": storage, "jobs.cfg": tt.cluster}),
-				installed("n2", pve.Database{"storage.cfg": storage, "jobs.cfg": tt.own, vmFile: "memory: 48\n"}))
+				installed("n1", pmxcfs.Database{"storage.cfg": storage, "jobs.cfg": tt.cluster}),
+				installed("n2", pmxcfs.Database{"storage.cfg": storage, "jobs.cfg": tt.own, vmFile: "memory: 48\n"}))
 			if got := regexp.MustCompile(`\w+-new`).FindAllString(written(t, transfers[0])["jobs.cfg"], -1); !slices.Equal(got, tt.want) {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}

@@ -6,15 +6,15 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pmxcfs"
 	"clusterctl/test/nodetest"
 )
 
 func TestTheAdvisedRenameKeepsAVolumeGroupOnItsLUN(t *testing.T) {
-	own := installed("n2", pve.Database{
+	own := installed("n2", pmxcfs.Database{
 		vmFile: "scsi0: vg:vm-100-disk-0\n", "storage.cfg": "iscsi: san\n\tportal mine\n\nlvm: vg\n\tbase san:0.0.0.scsi-1\n",
 	})
-	ps, _ := checkJoin(t, installed("n1", pve.Database{"storage.cfg": "iscsi: san\n\tportal theirs\n"}), own)
+	ps, _ := checkJoin(t, installed("n1", pmxcfs.Database{"storage.cfg": "iscsi: san\n\tportal theirs\n"}), own)
 
 	root := t.TempDir()
 	if err := os.CopyFS(root, fstest.MapFS{vmFile: {Data: []byte(own[vmFile])}, "storage.cfg": {Data: []byte(own["storage.cfg"])}}); err != nil {

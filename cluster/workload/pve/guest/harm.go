@@ -1,0 +1,103 @@
+package guest
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/harm"
+	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/pveconf"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// EstateOn returns the /etc/pve of a node, without its guests.
+func (s *Site) EstateOn(f *node.Facts) harm.Estate {
+	e := harm.Estate{DB: pmxcfs.Database{}, Retentions: map[string]string{}}
+	if f == nil {
+		return e
+	}
+
+	maps.Copy(e.DB, f.PVE.Files)
+	if h := s.Inventory[f.Node]; h != nil {
+		e.DB[pveconf.CronFile], e.DB[pveconf.UsersFile] = h.cronJobs, h.access
+	}
+	for name, h := range s.Inventory {
+		e.Retentions[pveconf.HomeOf(name)] = h.vzdump.Retention
+	}
+	return e
+}
+
+// WarnOfHarm checks the rules for the guests that leave the lost nodes, including those that HA recovers.
+func (l *LostNodes) WarnOfHarm(ps *problem.Problems, fates []RecoveredGuest) {
+	cluster := l.site.EstateOn(l.site.v.PVEMember())
+	var found []harm.Harm
+	for _, g := range fates {
+		targets := []string{g.To}
+		if g.Way == risk.ByHA {
+			targets, _ = l.site.ChoicesOfHA(g.ID, l.site.v.WritableMembers())
+		}
+		found = append(found, cluster.FindHarmOfMove(pveconf.GuestAt(g.ID, g.From), targets)...)
+	}
+	harm.ReportHarm(ps, found)
+}
+
+// ReadSiteForHarm returns nil if there are no guests, or if they cannot be read.
+func ReadSiteForHarm(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node) *Site {
+	if !v.IsPVE() || !HasGuests(v) {
+		return nil
+	}
+
+	inventory, err := ReadInventoryForFailures(ctx, v, nodes)
+	if err != nil {
+		ps.Warn(problem.CodeNotKnown, "", howto.Step("Afterwards, check that a backup job covers each guest"),
+			"cannot determine whether the guests keep their backups: %v", err)
+		return nil
+	}
+	return NewSite(v, inventory)
+}
+
+// WarnOfHarmOfRemoval checks the rules for the guests of nodes that are removed.
+func WarnOfHarmOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node, names []string) {
+	if s := ReadSiteForHarm(ctx, ps, v, nodes); s != nil {
+		harm.ReportHarm(ps, s.findHarmOfRemoval(names))
+	}
+}
+
+// findHarmOfRemoval looks at the guests that will now never return to the nodes, and at those that HA recovers from a dead one.
+// CheckMoves looks at those that the plan moves, and Leftovers names those that stay behind.
+func (s *Site) findHarmOfRemoval(names []string) (found []harm.Harm) {
+	member := s.v.PVEMember()
+	if member == nil {
+		return nil
+	}
+
+	cluster, homes := s.EstateOn(member), HomesOf(member.PVE)
+	for _, name := range names {
+		n := s.v.Node(name)
+		if n == nil || n.Conf == nil {
+			continue
+		}
+
+		away := slices.Concat(member.PVE.RecoveredByNode[n.Conf.ID], cluster.ListedByJobsOf(name, slices.Collect(maps.Keys(homes))))
+		if n.Facts != nil && n.Facts.PVE != nil {
+			away = append(away, n.Facts.PVE.Displaced...)
+		}
+		for _, id := range lists.SortedSet(away) {
+			found = append(found, cluster.FindHarmOfMove(pveconf.GuestAt(id, name), lists.Without([]string{homes[id]}, names))...)
+		}
+
+		for _, g := range s.HA.Guests {
+			if g.Node == name && n.Facts == nil {
+				targets, _ := s.ChoicesOfHA(g.ID, lists.Without(s.v.WritableMembers(), names))
+				found = append(found, cluster.FindHarmOfMove(pveconf.GuestAt(g.ID, name), targets)...)
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,143 @@
+package pmxcfs
+
+import (
+	"cmp"
+	"slices"
+
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/workload/pve/pveconf"
+	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
+)
+
+// When pmxcfs daemons meet, the database with the most writes replaces the others, whichever side has had quorum. Nothing is
+// merged (pve-cluster 9, dcdb.c, dcdb_select_leader). That is right for a node that was only absent, whose database is an
+// earlier state of the others. This file tells such a database from one that was written to in the meantime.
+
+// write identifies one change of a database. Every node that has received the change stores the same values with the entry.
+type write struct {
+	version uint64  // the number of writes to the database up to this one
+	time    int64   // in seconds since 1970
+	writer  node.ID // 0 in local mode
+}
+
+// Replica is one node's database, with the last write of each entry.
+type Replica struct {
+	Files  Database
+	writes map[string]write // by path
+	last   write
+	nodeID node.ID
+
+	isRenumbered bool // its corosync.conf does not give the node that id, so a writer may be mistaken for another node
+}
+
+// SetNode records the node of the database. Without a corosync.conf, pmxcfs writes in local mode, and so under no id.
+func (r *Replica) SetNode(listed corosyncconf.Node) {
+	r.nodeID = listed.ID
+	if !r.Files.Has(pveconf.ConfFile) {
+		return
+	}
+
+	isItself := func(n corosyncconf.Node) bool { return n.ID == listed.ID && n.Name == listed.Name }
+	conf, err := corosyncconf.Parse(node.PVEConfPath, []byte(r.Files[pveconf.ConfFile]))
+	r.isRenumbered = err != nil || !slices.ContainsFunc(conf.Config().Nodes, isItself)
+}
+
+// CompareReplicas orders databases as pmxcfs does. The greatest one replaces the others.
+func CompareReplicas(a, b Replica) int {
+	return cmp.Or(cmp.Compare(a.last.version, b.last.version), cmp.Compare(a.last.time, b.last.time))
+}
+
+// writesByVersion does not go by paths, because the entries of a renamed directory keep their versions.
+func (r Replica) writesByVersion() map[uint64]write {
+	byVersion := map[uint64]write{}
+	for _, w := range r.writes {
+		byVersion[w.version] = w
+	}
+	return byVersion
+}
+
+// HasLeft reports whether r is provably no earlier state of other. An earlier state has every entry of other that is not
+// newer than itself. A node that runs apart soon fails this test, because pve-ha-lrm rewrites its status every few seconds.
+func (r Replica) hasLeft(other Replica) bool {
+	own := r.writesByVersion()
+	for _, w := range other.writes {
+		if w.version <= r.last.version && own[w.version] != w {
+			return true
+		}
+	}
+	return r.last.version > other.last.version
+}
+
+// lastCommonVersion returns the highest version that is known to be from the time when both nodes had one database.
+func (r Replica) lastCommonVersion(other Replica) uint64 {
+	if r.Files[CAFile] != other.Files[CAFile] {
+		return 0
+	}
+
+	var common uint64
+	own, areWritersKnown := r.writesByVersion(), !r.isRenumbered && !other.isRenumbered
+	for _, w := range other.writes {
+		if own[w.version] == w || areWritersKnown && w.writer == r.nodeID {
+			common = max(common, w.version)
+		}
+	}
+	for _, w := range r.writes {
+		if areWritersKnown && w.writer == other.nodeID {
+			common = max(common, w.version)
+		}
+	}
+	return common
+}
+
+// OwnChanges is what was written to one database while it was apart from another.
+type OwnChanges struct {
+	Guests []string // such as vm:100
+	Files  []string // the paths of the other files
+}
+
+// Names returns the guests, and then the files.
+func (c OwnChanges) Names() []string { return slices.Concat(c.Guests, c.Files) }
+
+// ChangesMissingFrom returns what is certain to be lost if other replaces r.
+func (r Replica) ChangesMissingFrom(other Replica) OwnChanges {
+	if !r.hasLeft(other) {
+		return OwnChanges{}
+	}
+	return r.ChangesSinceParting(other)
+}
+
+// ChangesSinceParting returns what may be lost if other replaces r. That includes the move of a guest.
+func (r Replica) ChangesSinceParting(other Replica) OwnChanges {
+	var c OwnChanges
+	common := r.lastCommonVersion(other)
+	for _, file := range r.Files.Files() {
+		g, isGuest := pveconf.ParseGuestPath(file)
+		isKept := other.Files.Has(file) && other.Files[file] == r.Files[file]
+		switch {
+		case r.writes[file].version <= common, isKept, generatedFile.MatchString(file):
+		case isGuest:
+			c.Guests = append(c.Guests, g.ID)
+		default:
+			c.Files = append(c.Files, file)
+		}
+	}
+	slices.SortFunc(c.Guests, pveconf.CompareGuestIDs)
+	return c
+}
+
+// PossibleDeletions returns the files of other that r may have deleted or moved since they parted. A deletion leaves no entry,
+// so these may also be files that other has created.
+func (r Replica) PossibleDeletions(other Replica) []string {
+	if !r.hasLeft(other) || r.lastCommonVersion(other) == 0 {
+		return nil
+	}
+	return lists.Filter(other.Files.Files(), func(file string) bool { return !r.Files.Has(file) && !generatedFile.MatchString(file) })
+}
+
+// DiffersFrom reports whether two databases differ in more than the files that Proxmox VE maintains by itself.
+func (db Database) DiffersFrom(other Database) bool {
+	return slices.ContainsFunc(slices.Concat(db.Files(), other.Files()), func(file string) bool {
+		return db[file] != other[file] && !generatedFile.MatchString(file)
+	})
+}
