@@ -112,10 +112,10 @@ func (c *Client) changeLink(
 }
 
 // SetMigration changes how Proxmox VE migrates guests, and returns the new settings.
-func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s migration.MigrationSpec) (*Task, migration.Migration, error) {
-	var after migration.Migration
+func (c *Client) SetMigration(ctx context.Context, seeds []node.PlanNode, s migration.Spec) (*Task, migration.Settings, error) {
+	var after migration.Settings
 	t, err := c.changeBy(ctx, seeds, func(v *view.View) (p *node.Plan, err error) {
-		p, after, err = migration.PlanMigration(s, v)
+		p, after, err = migration.Plan(s, v)
 		return p, err
 	})
 	return t, after, err

@@ -52,11 +52,11 @@ func (o *migrationShowOptions) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	m, problems, err := migration.CurrentMigration(v)
+	m, problems, err := migration.Current(v)
 	if err != nil {
 		return err
 	}
-	addrs, wrong := migration.MigrationAddrs(v, m.Network)
+	addrs, wrong := migration.Addrs(v, m.Network)
 	for i := range wrong { // guests of other nodes can still move
 		wrong[i].Severity = problem.Warning
 	}
@@ -92,7 +92,7 @@ func (o *migrationShowOptions) run(c *cobra.Command, _ []string) error {
 type migrationSetOptions struct {
 	ui     *console
 	runner *taskRunner
-	spec   migration.MigrationSpec
+	spec   migration.Spec
 }
 
 func migrationSetCmd(sh *shared) *cobra.Command {
@@ -126,7 +126,7 @@ func (o *migrationSetOptions) run(c *cobra.Command, _ []string) error {
 		return err
 	}
 
-	var now migration.Migration
+	var now migration.Settings
 	t, err := callCluster(c.Context(), o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (t *cluster.Task, err error) {
 		t, now, err = c.SetMigration(ctx, seeds, o.spec)
 		return t, err

@@ -219,7 +219,7 @@ func Sync(from string) Command {
 // Migrate makes guests migrate over a network.
 func Migrate(network string) Command {
 	return func(ctx context.Context, c *cluster.Client) error {
-		_, _, err := c.SetMigration(ctx, nodeTargets("n1"), migration.MigrationSpec{Network: network})
+		_, _, err := c.SetMigration(ctx, nodeTargets("n1"), migration.Spec{Network: network})
 		return err
 	}
 }

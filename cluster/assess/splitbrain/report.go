@@ -190,7 +190,7 @@ func guestsOn(side *view.View, unread []string) []string {
 		}
 	}
 
-	ha := ha.ReadHA(side)
+	ha := ha.Read(side)
 	for _, name := range names {
 		for _, g := range ha.GuestsOn(name) {
 			_, number, _ := strings.Cut(g.ID, ":")

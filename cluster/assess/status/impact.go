@@ -94,10 +94,10 @@ func resourceImpact(state *crm.State) []Impact {
 func guestImpact(v *view.View) []Impact {
 	var impact []Impact
 	for _, dead := range v.NodesIn(view.Unreachable) {
-		for _, id := range guest.GuestsMeantToRun(v, dead.Name) {
+		for _, id := range guest.MeantToRun(v, dead.Name) {
 			impact = append(impact, guestDown(id, dead.Name, "is on "+dead.Name+", which is offline"))
 		}
-		for _, id := range guest.GuestsThatMayHaveRun(v, dead.Name) {
+		for _, id := range guest.MayHaveRun(v, dead.Name) {
 			down := guestDown(id, dead.Name, "may have been running on "+dead.Name+", which is offline")
 			down.isUncertain = true
 			impact = append(impact, down)
@@ -107,13 +107,13 @@ func guestImpact(v *view.View) []Impact {
 		n := &v.Nodes[i]
 		stopped := pve.GuestsThatMissedTheirStart(v, n)
 		if v.IsNewMachine(n) {
-			stopped = guest.GuestsMeantToRun(v, n.Name)
+			stopped = guest.MeantToRun(v, n.Name)
 		}
 		for _, id := range stopped {
 			impact = append(impact, StoppedGuestImpact(id, n.Name))
 		}
 	}
-	for _, g := range ha.ReadHA(v).Guests {
+	for _, g := range ha.Read(v).Guests {
 		if g.State == "error" {
 			impact = append(impact, guestDown(g.ID, g.Node, "has failed, and HA has given up on it"))
 		}

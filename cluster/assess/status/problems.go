@@ -236,8 +236,8 @@ func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
 		if !v.IsQuorate() {
 			remove = "If the node has failed permanently, make sure that the cluster has quorum, and then remove the node"
 		}
-		if v.IsQuorate() && guest.HasUnmanagedGuestsOn(v, n.Name) {
-			p.SetRemedy(howto.Join(p.Remedy, guest.HowToRecoverGuests(n.Name)))
+		if v.IsQuorate() && guest.AnyUnmanagedOn(v, n.Name) {
+			p.SetRemedy(howto.Join(p.Remedy, guest.HowToRecover(n.Name)))
 		}
 		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf(remove, howto.Tool("delnode", "--offline", n.Name))))
 	}
@@ -338,7 +338,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 		if !n.Facts.Knows(node.PartPmxcfs) {
 			continue
 		}
-		ha.HAResets(ps, n.Facts, n.Name)
+		ha.Resets(ps, n.Facts, n.Name)
 		if n.Facts.PVE != nil && view.IsActive(n) {
 			diagnosePmxcfs(ps, v, n)
 		}
@@ -379,7 +379,7 @@ func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 	p := n.Facts.PVE
 	switch {
 	case !pve.CheckConf(v, ps, n):
-	case ha.IsHAOff(v, n.Facts) && n.Facts.Holder == nil:
+	case ha.IsOff(v, n.Facts) && n.Facts.Holder == nil:
 		remedy := howto.Step("Start the HA services", howto.Tool("start", n.Name))
 		if !n.Facts.Units[ha.LrmUnit].Enabled || !n.Facts.Units[ha.CrmUnit].Enabled {
 			remedy = howto.Step("Enable and start the HA services", view.CommandOnNode(n, "systemctl enable --now pve-ha-crm pve-ha-lrm"))

@@ -187,9 +187,9 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 	if len(ofClients) > 0 {
 		s.Quorum.Survives = 0
 	}
-	haState := ha.ReadHA(v)
+	haState := ha.Read(v)
 	s.addHA(v, haState)
-	ha.DiagnoseHA(&ofClients, v, haState)
+	ha.Diagnose(&ofClients, v, haState)
 	pve.DiagnoseMissedStarts(&ofClients, v)
 	if s.Quorum.Survives > 0 {
 		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), guest.FindCaveat(v))
@@ -302,7 +302,7 @@ func isDrained(v *view.View, n *view.Node) bool {
 	case f.Pacemaker != nil:
 		return (f.IsDrained || f.IsDrainedByHand) && pacemaker.IsInStandby(n)
 	case f.PVE != nil:
-		return f.IsDrainedByHand || len(guest.WantedBack(f)) > 0 || f.IsDrained && ha.ReadHA(v).IsInMaintenance(n.Name)
+		return f.IsDrainedByHand || len(guest.WantedBack(f)) > 0 || f.IsDrained && ha.Read(v).IsInMaintenance(n.Name)
 	}
 	return n.Facts.IsDrainedByHand
 }
@@ -326,7 +326,7 @@ type HANode struct {
 }
 
 // addHA adds the state of HA, if this is Proxmox VE.
-func (s *Status) addHA(v *view.View, haState ha.HAState) {
+func (s *Status) addHA(v *view.View, haState ha.State) {
 	if haState.Master == "" {
 		return
 	}

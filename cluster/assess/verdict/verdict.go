@@ -315,7 +315,7 @@ func (j *judge) judgeSkippedMembers() {
 // judgeFencing refuses a stop after which Pacemaker, sbd, dlm or Proxmox VE's watchdog would reset any node.
 func (j *judge) judgeFencing(n *view.Node) {
 	j.check(func(ps *problem.Problems) {
-		ha.CheckHAStop(j.v, ps, n)
+		ha.CheckStop(j.v, ps, n)
 		j.checkPacemakerFencing(ps, n)
 	})
 }
@@ -380,7 +380,7 @@ func (j *judge) judgeRejoining(n *view.Node) {
 func (j *judge) judgeRemoval(n *view.Node) {
 	if j.stop.Purpose == risk.Leave && !j.stop.IsWholeCluster {
 		pacemaker.CheckResourcesLeave(&j.Refusals, j.v, n, j.stop.Force)
-		ha.CheckNoHAGuests(&j.Refusals, j.v, n)
+		ha.CheckNoGuests(&j.Refusals, j.v, n)
 	}
 }
 
@@ -398,7 +398,7 @@ func (j *judge) judgeDrain(n *view.Node) {
 	}
 
 	// If no guest moves, it is enough that the state of HA can be read.
-	haState := ha.ReadHA(j.v)
+	haState := ha.Read(j.v)
 	if leavesGuestsAlone(j.stop) && haState.Err == nil {
 		return
 	}
@@ -462,7 +462,7 @@ var howToRepairForecast = howto.Step("Make sure that crm_simulate --live-check w
 
 // judgeMoves finds resources and guests that are moving right now.
 func (j *judge) judgeMoves() {
-	if moving := ha.ReadHA(j.v).Moving(); len(moving) > 0 {
+	if moving := ha.Read(j.v).Moving(); len(moving) > 0 {
 		j.Delays.Add(problem.CodeHAGuest, "", howto.Step("Wait for HA to finish moving the guests"),
 			"HA is moving %s", problem.AndList(ha.GuestIDs(moving)))
 	}
@@ -479,7 +479,7 @@ func (j *judge) judgeMoves() {
 // CheckQuorumLoss refuses to let members lose quorum if something would then fence or reset them.
 func CheckQuorumLoss(ps *problem.Problems, members []*view.Node) {
 	for _, n := range members {
-		ha.CheckHAWatchdog(ps, n.Facts, n.Name)
+		ha.CheckWatchdog(ps, n.Facts, n.Name)
 		pacemaker.CheckQuorumLoss(ps, n)
 	}
 }

@@ -235,7 +235,7 @@ func (r *renumbering) planNames() []node.Step {
 
 // planMigration returns the step that moves Proxmox VE's migration network along, if nodes leave it.
 func (r *renumbering) planMigration(withBoth *view.View) []node.Step {
-	current, _, err := migration.CurrentMigration(r.v)
+	current, _, err := migration.Current(r.v)
 	if err != nil {
 		return nil
 	}
@@ -252,7 +252,7 @@ func (r *renumbering) planMigration(withBoth *view.View) []node.Step {
 
 // planMigrationTo refuses unless all nodes follow the one that leaves the migration network.
 func (r *renumbering) planMigrationTo(withBoth *view.View, leaving string, from, to netip.Prefix) []node.Step {
-	if _, wrong := migration.MigrationAddrs(withBoth, to.String()); wrong.Err() != nil {
+	if _, wrong := migration.Addrs(withBoth, to.String()); wrong.Err() != nil {
 		remedy := howto.Join(howto.Step("Renumber all nodes at the same time"),
 			howto.Or("Alternatively, choose a different migration network first",
 				howto.Tool("pve", "migration", "set", "--network", "CIDR")))
@@ -260,7 +260,7 @@ func (r *renumbering) planMigrationTo(withBoth *view.View, leaving string, from,
 			"%s would have no address in the migration network %s", leaving, from)
 		return nil
 	}
-	p, _, err := migration.PlanMigration(migration.MigrationSpec{Network: to.String()}, withBoth)
+	p, _, err := migration.Plan(migration.Spec{Network: to.String()}, withBoth)
 	if err != nil {
 		r.ps = append(r.ps, problem.ProblemsOf(err)...)
 		return nil

@@ -83,14 +83,14 @@ func (b builder) reviveAct() node.Act {
 }
 
 func (b builder) usesHA(n *view.Node) bool {
-	return b.v.IsPVE() && len(ha.ReadHA(b.v).Guests) > 0 && n.Facts.Units[ha.LrmUnit].Running()
+	return b.v.IsPVE() && len(ha.Read(b.v).Guests) > 0 && n.Facts.Units[ha.LrmUnit].Running()
 }
 
 // stopHA releases the watchdogs of Proxmox VE. Where corosync keeps running, only an update needs that: the HA master holds
 // the watchdog even in maintenance mode, and packages restart corosync and pmxcfs.
 func (b builder) stopHA() []node.Step {
 	if !b.keepsCorosync() {
-		return ha.StopHA(b.v, b.Nodes, b.outdated())
+		return ha.Stop(b.v, b.Nodes, b.outdated())
 	}
 	if ops := b.stopMasterOps(); len(ops) > 0 {
 		return []node.Step{b.step("ha-crm", node.ClassPrepare, "stop pve-ha-crm on %s", ops...)}

@@ -19,7 +19,7 @@ import (
 
 // tendsGuests reports whether guests outside HA may be moved or shut down.
 func (b builder) tendsGuests() bool {
-	return b.Drains() && (!b.SparesMachine || b.Migrate) && b.v.IsQuorate() && guest.HasGuests(b.v)
+	return b.Drains() && (!b.SparesMachine || b.Migrate) && b.v.IsQuorate() && guest.AnyIn(b.v)
 }
 
 func (b builder) guestsWhere(is func(risk.Guest) bool) []risk.Guest {
@@ -175,7 +175,7 @@ func (b builder) returnActs() []node.Act {
 // recovered, because only undrain saves the disks that its migration would overwrite.
 func (b builder) returnDisplaced() []node.Step {
 	n := b.v.Node(b.Nodes[0])
-	if !guest.WantsGuestsBack(n) {
+	if !guest.AnyWantedBack(n) {
 		return nil
 	}
 	return b.returnGuests(lists.Without(n.Facts.PVE.Displaced, guest.RecoveredFrom(b.v, n.Name)))

@@ -109,7 +109,7 @@ func For(v *view.View, r Request) Steps {
 // HAAround returns the steps that stop HA before the first turn of a rolling run, and start it after the last. If it ran on
 // the other nodes during a turn and one of them failed, its watchdogs would reset the rest.
 func HAAround(v *view.View, nodes []string) (stop, start []node.Step) {
-	return ha.StopHA(v, nodes, nil), ha.RestartHA(v, nodes)
+	return ha.Stop(v, nodes, nil), ha.Restart(v, nodes)
 }
 
 // builder makes the steps for one request: down.go has those that stop nodes, and up.go those that start them.

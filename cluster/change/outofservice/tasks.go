@@ -21,7 +21,7 @@ func TaskSteps(v *view.View, stop risk.Stop) []node.Step {
 // protectTasks waits for Proxmox VE's tasks before /etc/pve may become read-only. A live migration would then leave its VM
 // paused on both nodes, and other tasks leave their guests locked. A node must not leave with a guest that has just arrived.
 func (b builder) protectTasks(name string) []node.Step {
-	if !guest.HasGuests(b.v) {
+	if !guest.AnyIn(b.v) {
 		return nil
 	}
 	isWritable := func(n *view.Node) bool { return view.IsActive(n) && n.Facts.PVE != nil && n.Facts.PVE.Writable }
@@ -36,7 +36,7 @@ func (b builder) protectTasks(name string) []node.Step {
 	}
 	check := op.CheckNoOtherGuests(nil)
 	if b.Purpose == risk.Leave {
-		check = op.CheckNoNewGuests(guest.GuestsAtHome(b.v, b.Nodes))
+		check = op.CheckNoNewGuests(guest.AtHome(b.v, b.Nodes))
 	}
 	return view.InPhase(wait.What, wait, b.step(name+"-guests", node.ClassPrepare, "check that no new guests have arrived on %s", check))
 }

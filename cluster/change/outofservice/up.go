@@ -228,11 +228,11 @@ func (b builder) awaitPmxcfs() []node.Step {
 func (b builder) startHA() []node.Step {
 	switch {
 	case b.Purpose == risk.Start:
-		return ha.StartHAWhereOff(b.v, b.Nodes)
+		return ha.StartWhereOff(b.v, b.Nodes)
 	case b.keepsCorosync():
 		return nil
 	}
-	return ha.RestartHA(b.v, b.Nodes)
+	return ha.Restart(b.v, b.Nodes)
 }
 
 // undrain lets the work return, and waits for it.
@@ -251,7 +251,7 @@ func (b builder) endOwnDrain(n *view.Node) []node.Step {
 	switch {
 	case !b.usesHA(n) && !pacemaker.Runs(n.Facts):
 		return nil
-	case pacemaker.IsInStandby(n) || ha.ReadHA(b.v).IsInMaintenance(n.Name):
+	case pacemaker.IsInStandby(n) || ha.Read(b.v).IsInMaintenance(n.Name):
 		format = "keep %s drained, as it was before this operation"
 	case b.usesHA(n):
 		format = "take %s out of maintenance mode"
@@ -268,7 +268,7 @@ func (b builder) endEarlierDrain() []node.Step {
 	isDrained := func(n *view.Node) bool { return n.Facts.IsDrained }
 	drained := b.nodesWhere(isDrained)
 	steps := append(b.endDrainOf(drained, op.ByAnyOperation), b.eachNode(builder.returnDisplaced)...)
-	if len(drained) > 0 && b.v.IsPVE() && len(ha.ReadHA(b.v).Guests) > 0 {
+	if len(drained) > 0 && b.v.IsPVE() && len(ha.Read(b.v).Guests) > 0 {
 		b.Nodes = drained
 		steps = append(steps, b.awaitHAGuests())
 	}
@@ -299,7 +299,7 @@ func (b builder) endDrainOf(nodes []string, whose op.Drainer) []node.Step {
 func (b builder) endAnyDrain() []node.Step {
 	n := b.v.Node(b.Nodes[0])
 	var steps, wait []node.Step
-	if n.Facts.IsDrained || pacemaker.IsInStandby(n) || ha.ReadHA(b.v).IsInMaintenance(n.Name) {
+	if n.Facts.IsDrained || pacemaker.IsInStandby(n) || ha.Read(b.v).IsInMaintenance(n.Name) {
 		steps = b.endDrainOf(b.Nodes, op.ByAnybody)
 	}
 	switch {
@@ -373,7 +373,7 @@ func CompareSteps(v *view.View) []node.Step {
 	step := node.Step{
 		ID: "compare", What: "compare the workloads with those that ran before", Class: node.ClassPrepare, Compares: &risk.Work{},
 	}
-	on, guests := pacemaker.Contact(v), ha.GuestIDs(ha.ReadHA(v).Started())
+	on, guests := pacemaker.Contact(v), ha.GuestIDs(ha.Read(v).Started())
 	switch members := node.MemberNames(v.RunningMembers(nil)); {
 	case !v.IsQuorate():
 		return nil

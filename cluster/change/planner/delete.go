@@ -548,7 +548,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	for _, n := range nodes {
 		undo := append(undoLockOutOps(d.v, d.restoreConfOp(n)), restoreState...)
 
-		if guest.WantsGuestsBack(n) { // it would claim them if it joined again
+		if guest.AnyWantedBack(n) { // it would claim them if it joined again
 			aside := op.MoveAside(op.DisplacedPath)
 			aside.Node = n.Name
 			step.Do.Ops = append(step.Do.Ops, aside)

@@ -65,9 +65,9 @@ func beginDrain(
 	}
 
 	for _, n := range chosen {
-		if purpose == risk.Drain && v.StateOf(n) == view.Unreachable && guest.HasUnmanagedGuestsOn(v, n.Name) {
+		if purpose == risk.Drain && v.StateOf(n) == view.Unreachable && guest.AnyUnmanagedOn(v, n.Name) {
 			offline := view.NodeProblem(n.Name, n.Err)
-			offline.SetRemedy(howto.Join(offline.Remedy, guest.HowToRecoverGuests(n.Name)))
+			offline.SetRemedy(howto.Join(offline.Remedy, guest.HowToRecover(n.Name)))
 			*ps = append(*ps, offline)
 			continue
 		}

@@ -68,7 +68,7 @@ func chooseLostNodes(s ServiceSpec, v *view.View) ([]string, error) {
 	for _, name := range names {
 		if n := v.Node(name); n != nil {
 			checkLost(&ps, v, n)
-		} else if v.FindParked(name) != nil || !guest.HasGuestsOn(v, name) {
+		} else if v.FindParked(name) != nil || !guest.AnyOn(v, name) {
 			v.RefuseUnknownNode(&ps, name)
 		}
 	}
@@ -127,7 +127,7 @@ func checkMembersCanRecover(ps *problem.Problems, v *view.View) {
 	if ps.Err() == nil && v.PVEMember() == nil {
 		ps.Add(problem.CodePmxcfs, "", howToSeeStatus(), "cannot read /etc/pve on any member")
 	}
-	if err := ha.ReadHA(v).Err; err != nil {
+	if err := ha.Read(v).Err; err != nil {
 		ps.Add(problem.CodeHAGuest, "", howto.Step("Check HA on any member", howto.OnAny("ha-manager status")),
 			"cannot tell which guests are managed by HA: %v", err)
 	}
@@ -164,7 +164,7 @@ func DrainOffline(s ServiceSpec, v *view.View, lost *guest.LostNodes) (*node.Pla
 		p.Recoveries = append(p.Recoveries, g.Recovery)
 	}
 
-	if moved := lists.Filter(fates, guest.RecoveredGuest.IsMoved); len(moved) > 0 {
+	if moved := lists.Filter(fates, guest.Recovered.IsMoved); len(moved) > 0 {
 		for _, n := range lost.Nodes {
 			warnOfLostNode(&ps, v, n, guestsFrom(moved, n.Name))
 		}
@@ -177,11 +177,11 @@ func DrainOffline(s ServiceSpec, v *view.View, lost *guest.LostNodes) (*node.Pla
 	return p, nil
 }
 
-func guestsFrom(guests []guest.RecoveredGuest, name string) []guest.RecoveredGuest {
-	return lists.Filter(guests, func(g guest.RecoveredGuest) bool { return g.From == name })
+func guestsFrom(guests []guest.Recovered, name string) []guest.Recovered {
+	return lists.Filter(guests, func(g guest.Recovered) bool { return g.From == name })
 }
 
-func warnOfLostNode(ps *problem.Problems, v *view.View, lost guest.LostNode, moved []guest.RecoveredGuest) {
+func warnOfLostNode(ps *problem.Problems, v *view.View, lost guest.LostNode, moved []guest.Recovered) {
 	if len(moved) == 0 {
 		return
 	}
@@ -194,7 +194,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost guest.LostNode, mov
 		warnOfLeftVolumes(ps, v, g)
 	}
 
-	replicated := guest.RecoveredIDs(lists.Filter(moved, func(g guest.RecoveredGuest) bool { return g.Way == risk.FromReplica }))
+	replicated := guest.RecoveredIDs(lists.Filter(moved, func(g guest.Recovered) bool { return g.Way == risk.FromReplica }))
 	if len(replicated) == 0 {
 		return
 	}
@@ -209,7 +209,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost guest.LostNode, mov
 		"%s will lose all changes made since the last replication", problem.AndList(replicated))
 }
 
-func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g guest.RecoveredGuest) {
+func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g guest.Recovered) {
 	if len(g.LeftVolumes) == 0 {
 		return
 	}
@@ -236,7 +236,7 @@ func warnOfReturnWithQuorum(ps *problem.Problems, v *view.View) {
 	}
 }
 
-func planDownCheck(v *view.View, lost *guest.LostNodes, moved []guest.RecoveredGuest) node.Step {
+func planDownCheck(v *view.View, lost *guest.LostNodes, moved []guest.Recovered) node.Step {
 	var names []string
 	check := node.Act{Nodes: v.WritableMembers()}
 	for _, n := range lost.Nodes {
@@ -248,7 +248,7 @@ func planDownCheck(v *view.View, lost *guest.LostNodes, moved []guest.RecoveredG
 	return node.Step{ID: "down", What: "check that there is still no response from " + problem.AndList(names), Class: node.ClassPrepare, Do: check}
 }
 
-func planGuestMoves(v *view.View, moved []guest.RecoveredGuest) node.Step {
+func planGuestMoves(v *view.View, moved []guest.Recovered) node.Step {
 	targets := slices.Sorted(maps.Keys(idsByTarget(moved)))
 	move := node.Act{Nodes: targets}
 	// Without quorum the guests cannot be moved back, and an open operation would block the commands that restore it.
@@ -264,12 +264,12 @@ func planGuestMoves(v *view.View, moved []guest.RecoveredGuest) node.Step {
 	}
 }
 
-func recoveryOf(v *view.View, g guest.RecoveredGuest) op.GuestRecovery {
+func recoveryOf(v *view.View, g guest.Recovered) op.GuestRecovery {
 	return op.GuestRecovery{Guest: g.ID, From: g.From, HomeID: homeID(v, g), Starts: g.Starts, Job: g.Job, Datasets: g.Datasets}
 }
 
-func planDetachment(v *view.View, moved []guest.RecoveredGuest) []node.Step {
-	tied := lists.Filter(moved, func(g guest.RecoveredGuest) bool { return g.RemovedJob != "" || len(g.LeftVolumes) > 0 })
+func planDetachment(v *view.View, moved []guest.Recovered) []node.Step {
+	tied := lists.Filter(moved, func(g guest.Recovered) bool { return g.RemovedJob != "" || len(g.LeftVolumes) > 0 })
 	if len(tied) == 0 {
 		return nil
 	}
@@ -285,14 +285,14 @@ func planDetachment(v *view.View, moved []guest.RecoveredGuest) []node.Step {
 }
 
 // homeID returns the id of a guest's lost node, or 0 if that has been removed.
-func homeID(v *view.View, g guest.RecoveredGuest) node.ID {
+func homeID(v *view.View, g guest.Recovered) node.ID {
 	if n := v.Node(g.From); n != nil && n.Conf != nil {
 		return n.Conf.ID
 	}
 	return 0
 }
 
-func idsByTarget(guests []guest.RecoveredGuest) map[string][]string {
+func idsByTarget(guests []guest.Recovered) map[string][]string {
 	ids := map[string][]string{}
 	for _, g := range guests {
 		ids[g.To] = append(ids[g.To], g.ID)
@@ -300,8 +300,8 @@ func idsByTarget(guests []guest.RecoveredGuest) map[string][]string {
 	return ids
 }
 
-func planGuestStarts(moved []guest.RecoveredGuest) []node.Step {
-	ids := idsByTarget(lists.Filter(moved, func(g guest.RecoveredGuest) bool { return g.Starts }))
+func planGuestStarts(moved []guest.Recovered) []node.Step {
+	ids := idsByTarget(lists.Filter(moved, func(g guest.Recovered) bool { return g.Starts }))
 	if len(ids) == 0 {
 		return nil
 	}
@@ -314,8 +314,8 @@ func planGuestStarts(moved []guest.RecoveredGuest) []node.Step {
 }
 
 // planRelease drops the receipts of guests that have no node to return to.
-func planRelease(v *view.View, moved []guest.RecoveredGuest) []node.Step {
-	if !slices.ContainsFunc(moved, func(g guest.RecoveredGuest) bool { return homeID(v, g) == 0 }) {
+func planRelease(v *view.View, moved []guest.Recovered) []node.Step {
+	if !slices.ContainsFunc(moved, func(g guest.Recovered) bool { return homeID(v, g) == 0 }) {
 		return nil
 	}
 	return []node.Step{{
@@ -324,8 +324,8 @@ func planRelease(v *view.View, moved []guest.RecoveredGuest) []node.Step {
 	}}
 }
 
-func planWaitForHA(v *view.View, fates []guest.RecoveredGuest) []node.Step {
-	ids := guest.RecoveredIDs(lists.Filter(fates, func(g guest.RecoveredGuest) bool { return g.Way == risk.ByHA && g.Starts }))
+func planWaitForHA(v *view.View, fates []guest.Recovered) []node.Step {
+	ids := guest.RecoveredIDs(lists.Filter(fates, func(g guest.Recovered) bool { return g.Way == risk.ByHA && g.Starts }))
 	if len(ids) == 0 {
 		return nil
 	}

@@ -94,7 +94,7 @@ func Park(s ParkSpec, v *view.View, guests guest.Inventory) (*node.Plan, error) 
 // checkGuestsCanLeave refuses a node of Proxmox VE whose guests no drain would move.
 func checkGuestsCanLeave(ps *problem.Problems, v *view.View, n *view.Node, guests []risk.Guest) {
 	if !view.IsActive(n) || !n.Facts.Units[ha.LrmUnit].Running() {
-		ha.CheckNoHAGuests(ps, v, n)
+		ha.CheckNoGuests(ps, v, n)
 	}
 	runsThere := func(g risk.Guest) bool { return g.From == n.Name && !g.IsHA }
 	if !view.IsActive(n) && slices.ContainsFunc(guests, runsThere) {

@@ -306,7 +306,7 @@ func Stop(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	}
 
 	if len(request.Nodes) > 0 {
-		ha.WarnOfHAStop(&p.Notes, v, request.Nodes)
+		ha.WarnOfStop(&p.Notes, v, request.Nodes)
 		verdict.WarnOfUnlistedMembers(&p.Notes, v, request.Nodes)
 		p.Steps = outofservice.For(v, request).Down()
 	}

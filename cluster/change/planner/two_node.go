@@ -41,7 +41,7 @@ func setupOf(facts []*node.Facts) NodeSetup {
 		isManaging := f.Units["pacemaker"].Active == "active" && !f.Maintenance
 
 		s.pve = s.pve || f.PVE != nil
-		s.pveHA = s.pveHA || ha.UsesHA(f)
+		s.pveHA = s.pveHA || ha.IsInUse(f)
 		s.disklessSBD = s.disklessSBD || pacemaker.HasDisklessSBD(f)
 		s.fencingOn = s.fencingOn || f.Fencing == node.FencingOn || f.Pacemaker != nil && f.Pacemaker.Fencing
 		s.FencingOff = s.FencingOff || f.Fencing == node.FencingOff && isManaging

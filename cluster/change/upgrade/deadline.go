@@ -66,7 +66,7 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 func membersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 	var ps problem.Problems
 	message := "the node is a cluster member but is unreachable, so it will stay on while the other nodes power off"
-	if ha.ReadHA(v).MayHaveGuests() {
+	if ha.Read(v).MayHaveGuests() {
 		message = "this member is unreachable and will stay on while the other nodes power off; " +
 			"if HA is armed, the watchdog will reset it one minute after it loses quorum, without shutting down its guests"
 	}

@@ -48,7 +48,7 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 			if err := guests.forbidForce(cmp.Or(s.GuestTimeout, risk.DefaultGuestTimeout)); err != nil {
 				return nil, err
 			}
-			if guest.HasGuests(v) {
+			if guest.AnyIn(v) {
 				migrations = outofservice.MigrationSteps(v, names)
 			}
 		}
@@ -118,7 +118,7 @@ func (g *guestShutdown) act(ops ...node.Op) node.Act {
 //
 // All nodes take part, because one that has just booted may be about to start guests.
 func (g *guestShutdown) outsideHA() []node.Step {
-	hasGuests := guest.HasGuests(g.v) || slices.ContainsFunc(g.nodes, func(name string) bool { return len(g.surveys[name].Guests) > 0 })
+	hasGuests := guest.AnyIn(g.v) || slices.ContainsFunc(g.nodes, func(name string) bool { return len(g.surveys[name].Guests) > 0 })
 	if !hasGuests || len(g.nodes) == 0 {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (g *guestShutdown) outsideHA() []node.Step {
 //
 // All nodes take part, because a guest may move until HA has stopped.
 func (g *guestShutdown) ofHA(ps *problem.Problems) []node.Step {
-	ha := ha.ReadHA(g.v)
+	ha := ha.Read(g.v)
 	if !ha.MayHaveGuests() || len(g.nodes) == 0 {
 		return nil
 	}

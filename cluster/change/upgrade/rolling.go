@@ -128,7 +128,7 @@ func Reboot(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.P
 
 func newForecast(v *view.View, n *view.Node, reboot string) Forecast {
 	f := Forecast{Node: n.Name, Packages: []Package{}, Reboot: reboot, Moves: []string{}, Stops: []string{}, Withheld: []Withheld{}}
-	for _, g := range ha.ReadHA(v).Guests {
+	for _, g := range ha.Read(v).Guests {
 		if (g.Node == n.Name || g.Target == n.Name) && g.State != "stopped" {
 			f.Moves = append(f.Moves, g.ID)
 		}

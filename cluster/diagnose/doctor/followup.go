@@ -25,7 +25,7 @@ type followUp struct {
 	pacemaker    pacemaker.Examination
 	members      pve.Members
 	databases    pve.Comparisons
-	lostGuests   []guest.RecoveredGuest
+	lostGuests   []guest.Recovered
 	bootNetworks map[string]bootnet.Config // by node
 }
 

@@ -11,8 +11,8 @@ import (
 )
 
 // readLostGuests returns where the guests of Proxmox VE's offline nodes could run.
-func readLostGuests(ctx context.Context, v *view.View, nodes map[string]node.Node) []guest.RecoveredGuest {
-	names := lists.Filter(view.NamesOf(v.NodesIn(view.Unreachable)), func(name string) bool { return guest.HasGuestsOn(v, name) })
+func readLostGuests(ctx context.Context, v *view.View, nodes map[string]node.Node) []guest.Recovered {
+	names := lists.Filter(view.NamesOf(v.NodesIn(view.Unreachable)), func(name string) bool { return guest.AnyOn(v, name) })
 	if len(names) == 0 || !v.IsQuorate() {
 		return nil
 	}

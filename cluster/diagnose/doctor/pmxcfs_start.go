@@ -68,7 +68,7 @@ func (d *diagnosis) explainFailedPmxcfs(c *RootCause, n *view.Node, localChanges
 // howToStartDependents starts what has failed without pmxcfs. systemd does not try again.
 func (d *diagnosis) howToStartDependents(n *view.Node) howto.Remedy {
 	startHA := howto.NoCommand
-	if ha.IsHAOff(d.v, n.Facts) {
+	if ha.IsOff(d.v, n.Facts) {
 		startHA = howto.Tool("start", n.Name)
 	}
 	return howto.Step("Start what has failed without pmxcfs, including all guests that have onboot set", view.CommandOnNode(n, pve.ResumeBoot), startHA)

@@ -113,7 +113,7 @@ func (d *diagnosis) fixByPublishing(c *RootCause) {
 
 // findHAPauses finds nodes in maintenance mode, and frozen guests.
 func (d *diagnosis) findHAPauses() {
-	for _, p := range ha.FindHAPauses(d.v) {
+	for _, p := range ha.FindPauses(d.v) {
 		d.add(rankRisk, p.Code, d.v.Node(p.Node), p.Remedy, "%s", p.Message).asWarning()
 	}
 }

@@ -136,6 +136,6 @@ func (d *Drill) Lacks(v *view.View) (ps problem.Problems, stopped []string) {
 		}
 	}
 	pacemaker.CheckRunsAsBefore(&ps, v, d.Plan.Pacemaker)
-	ha.CheckRunsAsBefore(&ps, v, ha.GuestIDs(ha.ReadHA(d.before).Started()))
+	ha.CheckRunsAsBefore(&ps, v, ha.GuestIDs(ha.Read(d.before).Started()))
 	return ps, stopped
 }

@@ -22,7 +22,7 @@ func CheckJoin(ps *problem.Problems, j *view.Joining) {
 		return
 	}
 	pve.CheckPmxcfsJoin(ps, j)
-	ha.CheckHAJoin(ps, j)
+	ha.CheckJoin(ps, j)
 	migration.WarnOfRootLogin(ps, j)
 }
 
@@ -31,7 +31,7 @@ func CheckJoin(ps *problem.Problems, j *view.Joining) {
 func CheckDefaultStop(ps *problem.Problems, f *node.Facts, name string) {
 	if f.Units["corosync"].Running() {
 		pacemaker.CheckSBDAndDLM(ps, f, name)
-		ha.CheckHAWatchdog(ps, f, name)
+		ha.CheckWatchdog(ps, f, name)
 	}
 }
 
@@ -40,7 +40,7 @@ func BeforeJoin(ps *problem.Problems, j *view.Joining) []node.Step {
 	if j.IsUnparking { // the quorum device may have been added or replaced
 		return certifyNewNodes(j)
 	}
-	return slices.Concat(transfer.ChangeGuestIDs(j), transfer.ImportGuests(j), ha.StopHABeforeJoin(j), pve.StopOldDatabases(j),
+	return slices.Concat(transfer.ChangeGuestIDs(j), transfer.ImportGuests(j), ha.StopBeforeJoin(j), pve.StopOldDatabases(j),
 		pacemaker.SetCIBAside(ps, j), certifyNewNodes(j))
 }
 
@@ -54,7 +54,7 @@ func JoinCluster(j *view.Joining, nodes []string, id string, conf node.PlannedFi
 
 // AfterJoin returns the steps when all new nodes have joined.
 func AfterJoin(ps *problem.Problems, j *view.Joining) []node.Step {
-	return slices.Concat(pacemaker.StartOnNewNodes(ps, j), ha.StartHAAfterJoin(j))
+	return slices.Concat(pacemaker.StartOnNewNodes(ps, j), ha.StartAfterJoin(j))
 }
 
 // LeftAfterDestroy lists what only the admin can do for the companions once these nodes are on their own.

@@ -37,7 +37,7 @@ func PlanAddresses(
 			ps.Add(problem.CodeNoRunning, n.Name, howto.Step("Start the node first", howto.Tool("start", n.Name)),
 				"corosync is not running, and Proxmox VE requires quorum to issue a new certificate")
 		case isMoved:
-			ha.CheckHAStop(v, ps, &n)
+			ha.CheckStop(v, ps, &n)
 			steps = append(steps, node.Step{
 				ID: fmt.Sprintf("readdress-%d", n.Conf.ID), Class: node.ClassSwitch, Do: readdressAct(v, n.Name, moved),
 				What: fmt.Sprintf("restart pmxcfs on %s and renew its certificate for address %s", n.Name, moved),

@@ -13,7 +13,7 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 	if !v.IsPVE() {
 		return
 	}
-	haState := ha.ReadHA(v)
+	haState := ha.Read(v)
 	var guests []string
 	for _, n := range v.Nodes {
 		if n.Conf == nil || n.Facts == nil || n.Facts.PVE == nil {

@@ -18,7 +18,7 @@ func DissolveSteps(j *view.Joining) []node.Step {
 		return nil
 	}
 
-	steps := ha.StopHA(j.All, ha.NodesToStopHAOn(j), nil)
+	steps := ha.Stop(j.All, ha.NodesToStopOn(j), nil)
 	for _, f := range machines {
 		resources := node.Absent
 		if text, exists := f.PVE.Files[pveconf.HAResourcesFile]; exists {
@@ -36,7 +36,7 @@ func DissolveSteps(j *view.Joining) []node.Step {
 		stopHA := ha.StopFirstOps(j, on) // it runs again after a reboot, and after the rollback of later steps
 		steps = append(steps, node.Step{
 			ID: "dissolve-" + f.Node, What: what + " (the guests keep running)", Class: node.ClassStop,
-			Do:   node.ActOn(on, append(ha.StopHAInUseOps(j, on), do)...),
+			Do:   node.ActOn(on, append(ha.StopIfInUseOps(j, on), do)...),
 			Undo: append([]node.Act{node.ActOn(on, append(stopHA, undo)...)}, ha.RestartActs(j, on)...),
 		})
 	}

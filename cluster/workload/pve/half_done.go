@@ -198,7 +198,7 @@ func FindHalfDone(v *view.View, members Members, compared Comparisons) []HalfDon
 		}
 		c, wasCompared := compared[n.Name]
 		j := halfDoneJudge{v: v, n: n, cluster: source.Facts.PVE}
-		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guest.GuestFiles(j.cluster, n.Name)) == 0 &&
+		j.hasNeverJoined = members.hasNeverJoined(source.Name, n.Name) && len(guest.FilesOn(j.cluster, n.Name)) == 0 &&
 			FormerHome(v, n) == ""
 		if wasCompared && c.err == nil {
 			j.database = &c
@@ -268,7 +268,7 @@ func (j halfDoneJudge) staleGuests() []pmxcfs.StaleGuest {
 
 	var stale []pmxcfs.StaleGuest
 	for _, home := range slices.Sorted(maps.Keys(f.PVE.Homes)) {
-		for _, file := range guest.GuestFiles(f.PVE, home) {
+		for _, file := range guest.FilesOn(f.PVE, home) {
 			if node.IsHostname(f.Hostname, home) && isElsewhere[pveconf.GuestNumber(file)] {
 				stale = append(stale, pmxcfs.StaleGuest{Number: pveconf.GuestNumber(file), File: file})
 			}
@@ -415,7 +415,7 @@ func guestsAtStake(f, source *node.Facts) []string {
 	}
 	var kept []string
 	for home := range source.PVE.Homes {
-		for _, file := range guest.GuestFiles(source.PVE, home) {
+		for _, file := range guest.FilesOn(source.PVE, home) {
 			if node.IsHostname(f.Hostname, home) && slices.Contains(f.PVE.Homes[home], file) {
 				kept = append(kept, pveconf.GuestNumber(file))
 			}

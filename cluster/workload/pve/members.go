@@ -304,7 +304,7 @@ func (members Members) findMissingStorage(v *view.View, name string) (faults []m
 
 // nodesWithStorage returns the nodes for which a storage is listed, except those that are known to lack it.
 func (members Members) nodesWithStorage(v *view.View, e pveconf.Entry) []string {
-	listed := pveconf.SplitNodeList(e.Text("nodes"))
+	listed := pveconf.SplitList(e.Text("nodes"))
 	if len(listed) == 0 {
 		listed = view.NamesWithParked(v)
 	}

@@ -26,7 +26,7 @@ func withoutHAGuests(n *view.Node, ids []string) []string {
 	if len(ids) == 0 {
 		return nil
 	}
-	ha := ha.HAOf(n.Facts.PVE)
+	ha := ha.StateOf(n.Facts.PVE)
 	return lists.Filter(ids, func(id string) bool { return ha.Err == nil && ha.Guest(id).State == "" })
 }
 

@@ -46,7 +46,7 @@ func CheckWritable(ps *problem.Problems, v *view.View) {
 		}
 	}
 	if !writable && ps.Err() == nil {
-		ps.Add(problem.CodePmxcfs, "", pmxcfs.HowToCheckPmxcfs(), "%s is not writable on any node", node.PVEConfPath)
+		ps.Add(problem.CodePmxcfs, "", pmxcfs.HowToCheck(), "%s is not writable on any node", node.PVEConfPath)
 	}
 }
 
@@ -255,7 +255,7 @@ func guestsMovedFrom(f, source *node.Facts) (ids []string) {
 		return nil
 	}
 	for name := range source.PVE.Homes {
-		for _, file := range guest.GuestFiles(source.PVE, name) {
+		for _, file := range guest.FilesOn(source.PVE, name) {
 			if id := pveconf.GuestNumber(file); !node.IsHostname(f.Hostname, name) && slices.Contains(f.PVE.Guests, id) {
 				ids = append(ids, id)
 			}
@@ -347,14 +347,14 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 	var undo []node.Act
 	leave := func(nodes []string, ops ...node.Op) {
 		if len(nodes) > 0 {
-			undo = append(undo, ha.LeaveIfVacantAct(j, nodes, append(ha.StopHAInUseOps(j, nodes), ops...)...))
+			undo = append(undo, ha.LeaveIfVacantAct(j, nodes, append(ha.StopIfInUseOps(j, nodes), ops...)...))
 		}
 	}
 	fresh := lists.Filter(nodes, func(name string) bool { return j.Members == nil || !HasOldDatabase(j, name) })
-	leave(fresh, slices.Concat(transfer.TransferOps(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transfer.TransferOps(j, fresh, op.ReturnOwnGuests))...)
+	leave(fresh, slices.Concat(transfer.Ops(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transfer.Ops(j, fresh, op.ReturnOwnGuests))...)
 	leave(lists.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
-	before := append(ha.StopHAInUseOps(j, nodes), transfer.TransferOps(j, nodes, op.CheckTransfer)...)
-	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, transfer.TransferOps(j, nodes, op.CheckArrival))...)
+	before := append(ha.StopIfInUseOps(j, nodes), transfer.Ops(j, nodes, op.CheckTransfer)...)
+	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, transfer.Ops(j, nodes, op.CheckArrival))...)
 	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 

@@ -28,7 +28,7 @@ const PurgedDir = node.JournalDir + "/purged"
 type Leftovers struct {
 	pve    *node.PVE // what a node that stays has in /etc/pve
 	on     string    // the name of that node
-	ha     ha.HAState
+	ha     ha.State
 	names  []string
 	up     []string          // the nodes that have answered
 	listed []string          // the nodes that have not left yet
@@ -54,7 +54,7 @@ func FindLeftovers(v *view.View, names []string) *Leftovers {
 	l := &Leftovers{names: names, keys: rootKeysOf(v)}
 	for _, name := range v.WritableMembers() {
 		if p := v.Node(name).Facts.PVE; l.pve == nil && !slices.Contains(names, name) && p.Homes != nil {
-			l.pve, l.on, l.files, l.ha = p, name, maps.Clone(p.Files), ha.HAOf(p)
+			l.pve, l.on, l.files, l.ha = p, name, maps.Clone(p.Files), ha.StateOf(p)
 		}
 	}
 	if l.pve == nil {
@@ -191,7 +191,7 @@ func (l *Leftovers) checkHome(name string) {
 		return
 	}
 	for _, file := range guests {
-		if !pveconf.GuestConf.MatchString(path.Base(file)) {
+		if !pveconf.GuestFileName.MatchString(path.Base(file)) {
 			l.noteRemaining(name,
 				howto.Step("On "+l.on+", review the file and then delete it", howto.On(l.on, ssh.Quote("rm", dir+"/"+file))),
 				"%s is not a guest configuration file and will remain in %s", file, dir)
@@ -202,7 +202,7 @@ func (l *Leftovers) checkHome(name string) {
 		}
 	}
 	purge := howto.Tool("delnode", "--purge", name)
-	if len(guest.GuestFiles(l.pve, name)) > 0 {
+	if len(guest.FilesOn(l.pve, name)) > 0 {
 		l.noteRemaining(name, howto.Step("After moving the guests to other nodes, purge the node", purge),
 			"%s cannot be removed while it contains guest configuration files", dir)
 	} else {
@@ -237,7 +237,7 @@ func (l *Leftovers) howToRecover(name, file string) (remedy howto.Remedy, inHA s
 	case inHA != "" && ha.RequestedState(l.pve, id) != "ignored":
 		remedy = guest.HowToRecoverWithoutHA(l.pve, id, name)
 	default:
-		remedy = guest.HowToRecoverGuests(name)
+		remedy = guest.HowToRecover(name)
 	}
 	switch i := haState.FindGuest(id); {
 	case i < 0:
@@ -269,7 +269,7 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 		switch list, listed := nodeLists[file]; {
 		case listed:
 			at, value := e.Value("nodes")
-			if !slices.ContainsFunc(pveconf.SplitNodeList(value), func(item string) bool { return itemNode(item) == node }) {
+			if !slices.ContainsFunc(pveconf.SplitList(value), func(item string) bool { return itemNode(item) == node }) {
 				break
 			}
 			rest := slices.DeleteFunc(strings.Split(value, ","), func(item string) bool { return itemNode(item) == node })
@@ -279,7 +279,7 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 					howto.Step(fmt.Sprintf("On %s, remove the %s if it is no longer needed", l.on, list.noun),
 						howto.On(l.on, fmt.Sprintf(list.remove, ssh.Quote(e.Kind), ssh.Quote(e.ID)))),
 					"%s %s is restricted to this node", list.noun, e.ID)
-			case len(pveconf.SplitNodeList(others)) != len(rest):
+			case len(pveconf.SplitList(others)) != len(rest):
 				l.noteRemaining(node, howto.Step("Remove the node from /etc/pve/"+file+" manually"),
 					"%s %s still lists this node (nodes %s)", list.noun, e.ID, value)
 			default:
@@ -321,7 +321,7 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 func (l *Leftovers) stayingGuests() (files []string) {
 	for home := range l.pve.Homes {
 		if !slices.Contains(l.names, home) {
-			files = append(files, guest.GuestFiles(l.pve, home)...)
+			files = append(files, guest.FilesOn(l.pve, home)...)
 		}
 	}
 	return files

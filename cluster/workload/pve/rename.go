@@ -46,7 +46,7 @@ func renameInFile(file, text, from, to string) string {
 	place := namePlaces[file]
 	return place.ReplaceAllStringFunc(text, func(match string) string {
 		m := place.FindStringSubmatch(match)
-		items := pveconf.SplitNodeList(m[2])
+		items := pveconf.SplitList(m[2])
 		isOld := func(item string) bool { return itemNode(item) == from }
 		if slices.ContainsFunc(items, isOld) && slices.ContainsFunc(items, func(item string) bool { return itemNode(item) == to }) {
 			return m[1] + strings.Join(slices.DeleteFunc(items, isOld), ",") + m[3]
@@ -79,7 +79,7 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 	members, homes := v.WritableMembers(), v.PVEMember().PVE.Homes
 	onOne := func(ops ...node.Op) node.Act { return node.Act{Nodes: members, One: true, Ops: ops} }
 	if _, hasHome := homes[from]; hasHome {
-		staying := guest.GuestFiles(v.PVEMember().PVE, to)
+		staying := guest.FilesOn(v.PVEMember().PVE, to)
 		back := onOne(op.MoveNodeDirectory(to, from, staying))
 		move := node.Step{
 			ID: "home", Class: node.ClassSwitch,
@@ -134,18 +134,18 @@ func CheckRename(ps *problem.Problems, v *view.View, n *view.Node, busy, to stri
 			"Proxmox VE node names cannot contain dots")
 	}
 	if v.PVEMember() == nil {
-		ps.Add(problem.CodePmxcfs, "", pmxcfs.HowToCheckPmxcfs(), "cannot read /etc/pve on any node")
+		ps.Add(problem.CodePmxcfs, "", pmxcfs.HowToCheck(), "cannot read /etc/pve on any node")
 	}
 	if busy != "" {
 		ps.Add(problem.CodeGuests, n.Name,
 			howto.Join(howto.Step("Wait for the tasks to finish"), howto.If("To remove a stale lock, use qm unlock or pct unlock")),
 			"these guests are locked by a backup, migration or other task: %s", busy)
 	}
-	if ha.ReadHA(v).Disarm != "" {
+	if ha.Read(v).Disarm != "" {
 		ps.Add(problem.CodeHADisarmed, "", ha.HowToArmFirst(), "cannot stop HA for the rename while it is disarmed")
 	}
 	for _, m := range v.RunningMembers(nil) {
-		ha.CheckHAStop(v, ps, v.Node(m.Name))
+		ha.CheckStop(v, ps, v.Node(m.Name))
 	}
 }
 
@@ -160,7 +160,7 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 			howto.If("If the directory is left over from another machine, purge it first", howto.Tool("delnode", "--purge", to)),
 			"/etc/pve/nodes/%s already exists; the node will take over the guests, keys, settings and firewall rules in that directory", to)
 	}
-	if hasFirewall && len(guest.GuestFiles(shared, from)) > 0 { // read_local_vm_config in Firewall.pm
+	if hasFirewall && len(guest.FilesOn(shared, from)) > 0 { // read_local_vm_config in Firewall.pm
 		ps.AddHarm(problem.CodeGuests, []string{"firewall"}, n.Name,
 			howto.If("To avoid this, drain the node first", howto.Tool("drain", n.Name)),
 			"guest firewall rules may be inactive during the rename, until the node has its new host name")
@@ -169,7 +169,7 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 
 // CheckUnfrozen finds those of the HA guests that are frozen, unless pve-ha-lrm is off on their node.
 func CheckUnfrozen(ps *problem.Problems, v *view.View, guests []string) {
-	frozen := ha.GuestsWhere(ha.ReadHA(v).Guests, func(g ha.Guest) bool {
+	frozen := ha.GuestsWhere(ha.Read(v).Guests, func(g ha.Guest) bool {
 		isLRMOff := slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
 			return n.Conf.Name == g.Node && (n.Facts == nil || !n.Facts.Units[ha.LrmUnit].Running())
 		})
@@ -194,7 +194,7 @@ func FindFormerNames(v *view.View) problem.Problems {
 			content = withoutEndedReplication(content)
 		}
 		for _, m := range namePlaces[file].FindAllStringSubmatch(content, -1) {
-			for _, item := range pveconf.SplitNodeList(m[2]) {
+			for _, item := range pveconf.SplitList(m[2]) {
 				if name := itemNode(item); !strings.HasPrefix(file, "priv/") && !slices.Contains(places[name], file) {
 					places[name] = append(places[name], file)
 				}

@@ -39,7 +39,7 @@ func CheckRestore(ps *problem.Problems, a *backupfile.Archive, machines []*node.
 		case !isPVE && f.PVE != nil:
 			ps.Add(problem.CodeLayout, f.Node, howto.Step("Use a machine without Proxmox VE"),
 				"Proxmox VE is installed, but the backup is not from a Proxmox VE cluster")
-		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(guest.GuestFiles(f.PVE, h)) > 0 }):
+		case isPVE && slices.ContainsFunc(slices.Collect(maps.Keys(f.PVE.Homes)), func(h string) bool { return len(guest.FilesOn(f.PVE, h)) > 0 }):
 			ps.Add(problem.CodeGuests, f.Node, howto.Step("Back up the guests with vzdump and remove them, or use another machine"),
 				"the configuration of the node's guests would be lost, because the backup replaces /etc/pve")
 		}
@@ -106,7 +106,7 @@ const restoreDisksFirst = "First restore the guests' disks."
 func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.Facts) {
 	held := map[string]map[string][]string{} // the ids by node and directory
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		match := pveconf.SavedConf.FindStringSubmatch(name)
+		match := pveconf.GuestPath.FindStringSubmatch(name)
 		if match == nil {
 			continue
 		}

@@ -112,7 +112,7 @@ func (s Sides) otherHomes(own side) []string {
 // guestsIn returns the files of the guests that the side has in some directories.
 func (own side) guestsIn(homes ...string) (files []string) {
 	for _, home := range homes {
-		files = append(files, guest.GuestFiles(own.on.Facts.PVE, home)...)
+		files = append(files, guest.FilesOn(own.on.Facts.PVE, home)...)
 	}
 	return files
 }
@@ -145,7 +145,7 @@ func (s Sides) setAsideAct(isCluster bool) node.Act {
 		if own.isCluster == isCluster && (len(homes) > 0 || own.hasResourcesToIgnore() || s.hasClusterCopy(own)) {
 			act.Nodes = append(act.Nodes, own.on.Name)
 			if s.hasClusterCopy(own) { // first, while the storage still lists the other nodes
-				act.Ops = append(act.Ops, op.DisableSharedStorage(pveconf.Shareable).On(own.on.Name))
+				act.Ops = append(act.Ops, op.DisableSharedStorage(pveconf.ShareableTypes).On(own.on.Name))
 			}
 			act.Ops = append(act.Ops, op.SetAsideNodes(homes).On(own.on.Name))
 		}
@@ -246,7 +246,7 @@ func (s Sides) leftToDo() []howto.Remedy {
 
 // howToResumeHA gives the guests of a standalone node the states back that they had in the cluster.
 func howToResumeHA(p *node.PVE, name string) howto.Remedy {
-	commands := []howto.Command{howto.On(name, ha.EnableHA)}
+	commands := []howto.Command{howto.On(name, ha.EnableCommand)}
 	for _, id := range ha.RequestedOn(p, name) {
 		commands = append(commands, howto.On(name, ssh.Quote("ha-manager", "set", id, "--state", ha.RequestedState(p, id))))
 	}
@@ -276,8 +276,8 @@ func sharedStorage(n *view.Node) []string {
 		_, says := e.Value("shared")
 		_, off := e.Value("disable")
 		_, nodes := e.Value("nodes")
-		only := pveconf.SplitNodeList(nodes)
-		if (says == "1" || says == "" && slices.Contains(pveconf.Shareable, e.Kind)) && off != "1" &&
+		only := pveconf.SplitList(nodes)
+		if (says == "1" || says == "" && slices.Contains(pveconf.ShareableTypes, e.Kind)) && off != "1" &&
 			(len(only) == 0 || slices.Contains(only, n.Name) && len(only) > 1) {
 			shared = append(shared, e.ID)
 		}

@@ -21,7 +21,7 @@ func (s Sides) WarnOfHarm(ctx context.Context, ps *problem.Problems, nodes map[s
 	}
 	site := guest.ReadSiteForHarm(ctx, ps, s.v, nodes)
 	if site != nil {
-		harm.ReportHarm(ps, s.findHarm(site))
+		harm.Report(ps, s.findHarm(site))
 	}
 	for _, own := range s.sides {
 		if ids, storage := own.unreadGuests(site), s.lostStorage(own); len(ids) > 0 && len(storage) > 0 {
@@ -43,13 +43,13 @@ func (own side) unreadGuests(site *guest.Site) (ids []string) {
 
 	h := site.Inventory[own.on.Name]
 	return lists.Filter(ids, func(id string) bool {
-		return !slices.ContainsFunc(h.Guests, func(g guest.RunningGuest) bool { return g.ID == id && g.IsKnown }) &&
-			!slices.ContainsFunc(h.Stopped, func(c guest.GuestConfig) bool { return c.ID == id })
+		return !slices.ContainsFunc(h.Guests, func(g guest.Running) bool { return g.ID == id && g.IsKnown }) &&
+			!slices.ContainsFunc(h.Stopped, func(c guest.Config) bool { return c.ID == id })
 	})
 }
 
 // findHarm forecasts each side as script/separation.sh leaves it, as far as that concerns the rules.
-func (s Sides) findHarm(site *guest.Site) (found []harm.Harm) {
+func (s Sides) findHarm(site *guest.Site) (found []harm.BrokenRule) {
 	for _, own := range s.sides {
 		before := site.EstateOn(own.on.Facts)
 		lost := s.lostStorage(own)
@@ -64,9 +64,9 @@ func (s Sides) findHarm(site *guest.Site) (found []harm.Harm) {
 				switch g := pveconf.GuestAt(c.ID, name); {
 				case !slices.Contains(own.homes, g.Home):
 					reachable := lists.Filter(harm.StoragesOfDisks(c.Volumes), func(id string) bool { return slices.Contains(shared, id) })
-					found = append(found, harm.FindHarmOfFreedID(was, was.WithoutGuest(g.Number), g, reachable)...)
+					found = append(found, harm.OfFreedID(was, was.WithoutGuest(g.Number), g, reachable)...)
 				case !own.isCluster:
-					for _, one := range append(harm.FindBackupHarm(before, alone, g, before.Homes), harm.FindStartHarm(before, alone, g, c.Volumes)...) {
+					for _, one := range append(harm.ToBackups(before, alone, g, before.Homes), harm.ToStart(before, alone, g, c.Volumes)...) {
 						one.When = " once that node gives up its shared storage"
 						found = append(found, one)
 					}

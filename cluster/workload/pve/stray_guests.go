@@ -28,7 +28,7 @@ func checkNoStrayGuests(ps *problem.Problems, f, source *node.Facts) {
 			continue
 		}
 		var ids []string
-		for _, file := range guest.GuestFiles(f.PVE, name) {
+		for _, file := range guest.FilesOn(f.PVE, name) {
 			if !isCopyFrom(source, f, name, file) {
 				ids = append(ids, pveconf.GuestNumber(file))
 			}
@@ -81,7 +81,7 @@ func FindStrayGuests(v *view.View) problem.Problems {
 		if isOwned || nodeOnceCalled(v, l.pve, name) != "" { // FindFormerNames reports the second case
 			continue
 		}
-		for _, file := range guest.GuestFiles(l.pve, name) {
+		for _, file := range guest.FilesOn(l.pve, name) {
 			remedy, inHA := l.howToRecover(name, file)
 			if inHA == "" {
 				aside := ssh.Quote("mv", "--backup=numbered", "/etc/pve/nodes/"+name+"/"+file, "/root/")
@@ -110,7 +110,7 @@ func (l *Leftovers) isStranded(name, file string) bool {
 func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
 	for _, name := range lists.Filter(l.names, func(name string) bool { return slices.Contains(l.up, name) }) {
 		var ids []string
-		for _, file := range guest.GuestFiles(l.pve, name) {
+		for _, file := range guest.FilesOn(l.pve, name) {
 			if l.isStranded(name, file) {
 				ids = append(ids, pveconf.GuestIDOf(file))
 			}

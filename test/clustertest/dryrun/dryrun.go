@@ -62,9 +62,9 @@ func SyncConf(s planner.SyncSpec, v *view.View, key []byte) (*node.Plan, error) 
 }
 
 // SetMigration also returns the setting that the plan would write.
-func SetMigration(s migration.MigrationSpec, v *view.View) (*node.Plan, migration.Migration, error) {
-	var after migration.Migration
-	set := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s migration.MigrationSpec) (t *cluster.Task, err error) {
+func SetMigration(s migration.Spec, v *view.View) (*node.Plan, migration.Settings, error) {
+	var after migration.Settings
+	set := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode, s migration.Spec) (t *cluster.Task, err error) {
 		t, after, err = c.SetMigration(ctx, seeds, s)
 		return t, err
 	}

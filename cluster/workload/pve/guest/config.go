@@ -11,8 +11,8 @@ import (
 	"clusterctl/cluster/workload/pve/pveconf"
 )
 
-// GuestConfig is what the file of a VM or a container says about moving it.
-type GuestConfig struct {
+// Config is what the file of a VM or a container says about moving it.
+type Config struct {
 	ID     string // vm:101 or ct:200
 	Name   string
 	Lock   string   // such as backup or migrate
@@ -34,7 +34,7 @@ type GuestConfig struct {
 	mtus     []nicMTU
 	Snippets []pveconf.Volume // the files of cicustom
 	unread   []string         // see schema.findUnread
-	pending  *GuestConfig     // what changes at its next start; nil: nothing
+	pending  *Config          // what changes at its next start; nil: nothing
 }
 
 // nicMTU is the MTU of a guest's NIC. 0 is not set. With 1, the NIC takes that of its bridge when the guest starts.
@@ -53,7 +53,7 @@ type Device struct {
 }
 
 // IsContainer reports whether the guest is a container, which cannot migrate live.
-func (c GuestConfig) IsContainer() bool { return strings.HasPrefix(c.ID, "ct:") }
+func (c Config) IsContainer() bool { return strings.HasPrefix(c.ID, "ct:") }
 
 // The keys of a guest's file (QemuServer/Drive.pm, QemuMigrate/Helpers.pm, LXC/Config.pm).
 var (
@@ -66,17 +66,17 @@ var (
 // defaultMemory is what a guest gets without the key memory, in MiB.
 const defaultMemory = 512
 
-// ParseGuestConfigs reads the files of a node's guests. Each line begins with its file and a colon, as grep prints it.
-func ParseGuestConfigs(text string) map[string]*GuestConfig {
-	configs := map[string]*GuestConfig{}
-	var c *GuestConfig
+// ParseConfigs reads the files of a node's guests. Each line begins with its file and a colon, as grep prints it.
+func ParseConfigs(text string) map[string]*Config {
+	configs := map[string]*Config{}
+	var c *Config
 	var lastFile, section string
 	for line := range strings.Lines(text) {
 		file, line, _ := strings.Cut(strings.TrimSpace(line), ":")
 		if file != lastFile {
 			lastFile, section, c = file, "", nil
 			if id := pveconf.GuestIDOf(file); id != "" {
-				c = &GuestConfig{ID: id, Memory: defaultMemory}
+				c = &Config{ID: id, Memory: defaultMemory}
 				configs[id] = c
 			}
 		}
@@ -92,7 +92,7 @@ func ParseGuestConfigs(text string) map[string]*GuestConfig {
 	return configs
 }
 
-func (c *GuestConfig) addLine(section, key, value string) {
+func (c *Config) addLine(section, key, value string) {
 	isPending := section == "[pending]" || section == "[pve:pending]"
 	if VolumeKey.MatchString(key) {
 		c.addVolume(key, value, section != "" && !isPending)
@@ -101,13 +101,13 @@ func (c *GuestConfig) addLine(section, key, value string) {
 	case section == "":
 		c.readSetting(key, value)
 	case isPending && key != "delete":
-		c.pending = cmp.Or(c.pending, &GuestConfig{ID: c.ID, cpu: c.cpu})
+		c.pending = cmp.Or(c.pending, &Config{ID: c.ID, cpu: c.cpu})
 		c.pending.readSetting(key, value)
 	}
 }
 
 // readSetting takes from a line what is modelled, and notes what is unread.
-func (c *GuestConfig) readSetting(key, value string) {
+func (c *Config) readSetting(key, value string) {
 	known := containerSchema
 	if !c.IsContainer() {
 		known = vmSchema
@@ -117,7 +117,7 @@ func (c *GuestConfig) readSetting(key, value string) {
 	c.unread = append(c.unread, known.findUnread(key, value)...)
 }
 
-func (c *GuestConfig) set(key, value string) {
+func (c *Config) set(key, value string) {
 	switch {
 	case key == "name" || key == "hostname":
 		c.Name = value
@@ -161,7 +161,7 @@ func (c *GuestConfig) set(key, value string) {
 	}
 }
 
-func (c *GuestConfig) addNIC(bridge, options string) {
+func (c *Config) addNIC(bridge, options string) {
 	c.Bridges = append(c.Bridges, bridge)
 	if c.IsContainer() || strings.Contains(options, "virtio") { // the other models ignore the MTU
 		c.mtus = append(c.mtus, nicMTU{bridge, pveconf.ParseCount(pveconf.Option(options, "mtu"))})
@@ -176,7 +176,7 @@ func isOnEveryNode(value string) bool {
 // CloudInitDrive matches the name of the volume that Proxmox VE writes for cloud-init.
 var CloudInitDrive = regexp.MustCompile(`[:/]vm-\d+-cloudinit(\.\w+)?$`)
 
-func (c *GuestConfig) addVolume(key, value string, inSnapshot bool) {
+func (c *Config) addVolume(key, value string, inSnapshot bool) {
 	name := pveconf.MainOption(value, "file", "volume")
 	if name == "" || name == "none" {
 		return
@@ -202,7 +202,7 @@ func (c *GuestConfig) addVolume(key, value string, inSnapshot bool) {
 	c.Volumes = append(c.Volumes, v)
 }
 
-func (c *GuestConfig) addAddrs(value string) {
+func (c *Config) addAddrs(value string) {
 	for _, key := range []string{"ip", "ip6"} {
 		if prefix, err := netip.ParsePrefix(pveconf.Option(value, key)); err == nil {
 			c.Addrs = append(c.Addrs, prefix.Addr())

@@ -96,7 +96,7 @@ func (p *placement) hostOf(name string) *Host { return cmp.Or(p.Inventory[name],
 
 func (p *placement) placeHAGuests(name string) {
 	online := p.onlineWithout(p.stop.Nodes)
-	running := map[string]RunningGuest{}
+	running := map[string]Running{}
 	for _, g := range p.hostOf(name).Guests {
 		running[g.ID] = g
 	}
@@ -115,7 +115,7 @@ func (p *placement) placeHAGuests(name string) {
 	}
 }
 
-func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) risk.Guest {
+func (p *placement) placeHAGuest(g Running, from string, online []string) risk.Guest {
 	fate := p.moving(g, from)
 	fate.IsHA, fate.StaysAway = true, p.staysAway(g.ID)
 	choices, rule := p.ChoicesOfHA(g.ID, online)
@@ -158,8 +158,8 @@ func (p *placement) placeHAGuest(g RunningGuest, from string, online []string) r
 
 // placeOthers places the guests outside HA, the largest first.
 func (p *placement) placeOthers(from string) {
-	guests := lists.Filter(p.hostOf(from).Guests, func(g RunningGuest) bool { return p.HA.FindGuest(g.ID) < 0 })
-	slices.SortStableFunc(guests, func(a, b RunningGuest) int { return cmp.Compare(b.Needs, a.Needs) })
+	guests := lists.Filter(p.hostOf(from).Guests, func(g Running) bool { return p.HA.FindGuest(g.ID) < 0 })
+	slices.SortStableFunc(guests, func(a, b Running) int { return cmp.Compare(b.Needs, a.Needs) })
 	targets := p.availableTargets()
 	for _, g := range guests {
 		fate, reason := p.moving(g, from), ""
@@ -191,12 +191,12 @@ func (p *placement) whyNoTargets() string {
 }
 
 // isOutOfService reports whether a node is to get no guests. It must have answered.
-func isOutOfService(n *view.Node, ha ha.HAState) bool {
+func isOutOfService(n *view.Node, ha ha.State) bool {
 	return n.Facts.IsDrainedByHand || ha.IsInMaintenance(n.Name)
 }
 
 // chooseTarget returns the node to which a guest outside HA goes, or why there is none.
-func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) (target, reason string) {
+func (p *placement) chooseTarget(g Running, from string, targets []string) (target, reason string) {
 	if was, isPlanned := p.planned[g.ID]; p.planned != nil {
 		switch {
 		case !isPlanned:
@@ -216,7 +216,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 	case slices.Contains(p.offNetwork, from):
 		return "", from + " does not have exactly one address in the migration network, so the guest could not migrate back"
 	}
-	if p.hasLocalDisks(g.GuestConfig) && !p.stop.WithLocalDisks {
+	if p.hasLocalDisks(g.Config) && !p.stop.WithLocalDisks {
 		return "", needsLocalDisks
 	}
 	fit, reasons := p.fitting(g, from, targets, false)
@@ -233,7 +233,7 @@ func (p *placement) chooseTarget(g RunningGuest, from string, targets []string) 
 }
 
 // takeRoom chooses the best of the nodes that can take a guest, and reserves its memory there.
-func (p *placement) takeRoom(g RunningGuest, roomy []string) string {
+func (p *placement) takeRoom(g Running, roomy []string) string {
 	if active := lists.Filter(roomy, func(name string) bool { return p.whyStorageIsNotReady(g, name) == "" }); len(active) > 0 {
 		roomy = active // otherwise MigrationRisks reports the storage
 	}
@@ -247,7 +247,7 @@ func (p *placement) takeRoom(g RunningGuest, roomy []string) string {
 
 // whyStorageIsNotReady returns why a node may be unable to take a guest's disks, or "".
 // A migration would copy a local disk even below a mount point on which nothing is mounted.
-func (p *placement) whyStorageIsNotReady(g RunningGuest, target string) string {
+func (p *placement) whyStorageIsNotReady(g Running, target string) string {
 	host := p.hostOf(target)
 	for _, v := range g.Volumes {
 		isShared := p.storages[v.Storage].isShared
@@ -266,7 +266,7 @@ func (p *placement) whyStorageIsNotReady(g RunningGuest, target string) string {
 const needsLocalDisks = "the guest has local disks; use --with-local-disks to copy them"
 
 // fitting returns the nodes to which a guest can migrate, and the reasons against the first few others.
-func (p *placement) fitting(g RunningGuest, from string, nodes []string, isHA bool) (fit, reasons []string) {
+func (p *placement) fitting(g Running, from string, nodes []string, isHA bool) (fit, reasons []string) {
 	const mostReasons = 3
 	for _, name := range nodes {
 		if reason := p.whatHinders(g, p.hostOf(from), name, isHA); reason == "" {
@@ -283,9 +283,9 @@ func (p *placement) roomiest(nodes []string) string {
 }
 
 // moving returns the fate of a guest that can move, without its target.
-func (p *placement) moving(g RunningGuest, from string) risk.Guest {
+func (p *placement) moving(g Running, from string) risk.Guest {
 	fate := risk.Guest{
-		ID: g.ID, Name: g.Name, From: from, Effect: risk.Live, CopiesDisks: p.hasLocalDisks(g.GuestConfig),
+		ID: g.ID, Name: g.Name, From: from, Effect: risk.Live, CopiesDisks: p.hasLocalDisks(g.Config),
 		IsPaused: g.IsPaused && g.Lock != "backup", // vzdump runs a stopped VM in that state
 	}
 	if g.IsContainer() {
@@ -325,7 +325,7 @@ func (s *Site) CheckTasks(nodes []string) (tasks, locks problem.Problems) {
 }
 
 // isArriving reports whether the lock of a guest is that of a migration which another node is finishing.
-func (s *Site) isArriving(g RunningGuest) bool {
+func (s *Site) isArriving(g Running) bool {
 	for _, h := range s.Inventory {
 		if slices.ContainsFunc(h.Tasks, func(t Task) bool { return strings.HasSuffix(g.ID, ":"+t.Number) }) {
 			return true
@@ -334,7 +334,7 @@ func (s *Site) isArriving(g RunningGuest) bool {
 	return false
 }
 
-func howToUnlock(g RunningGuest) string {
+func howToUnlock(g Running) string {
 	_, number, _ := strings.Cut(g.ID, ":")
 	if g.IsContainer() {
 		return "pct unlock " + number
@@ -342,9 +342,9 @@ func howToUnlock(g RunningGuest) string {
 	return "qm unlock " + number
 }
 
-// HasGuests reports whether the cluster has any guest, running or not.
-func HasGuests(v *view.View) bool {
-	on := ha.HAContact(v)
+// AnyIn reports whether the cluster has any guest, running or not.
+func AnyIn(v *view.View) bool {
+	on := ha.Contact(v)
 	if on == nil {
 		return false
 	}
@@ -358,11 +358,11 @@ func HasGuests(v *view.View) bool {
 
 // Displaced returns the guests that are away from a node that wants them back, by the node that has them now.
 func Displaced(v *view.View, n *view.Node, wanted []string) map[string][]string {
-	on := ha.HAContact(v)
+	on := ha.Contact(v)
 	if on == nil {
 		return nil
 	}
-	away, homes, ha := map[string][]string{}, HomesOf(on.Facts.PVE), ha.ReadHA(v)
+	away, homes, ha := map[string][]string{}, HomesOf(on.Facts.PVE), ha.Read(v)
 	for _, id := range ha.Unmanaged(wanted) {
 		if home := homes[id]; home != "" && home != n.Name {
 			away[home] = append(away[home], id)

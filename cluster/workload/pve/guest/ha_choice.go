@@ -34,7 +34,7 @@ func (s *Site) stopoversOfHA(id, from string, leaving []string) (stopovers []str
 
 // choices follows select_service_node of Manager.pm up to the point where the load decides. HA does not fall back on
 // nodes of a lower priority if other guests block the best ones.
-func (r haRules) choices(ha ha.HAState, id string, online []string) []string {
+func (r haRules) choices(ha ha.State, id string, online []string) []string {
 	choices := r.affinity[id].best(online)
 	for _, other := range r.apart[id] {
 		if g := ha.Guest(other); g.TakesRoom() {
@@ -81,7 +81,7 @@ func lowestScore(nodes []string, score func(name string) int) string {
 }
 
 // countLoad returns the score of each node under the basic scheduler.
-func (s *Site) countLoad(haState ha.HAState) map[string]int {
+func (s *Site) countLoad(haState ha.State) map[string]int {
 	load := map[string]int{}
 	for _, g := range ha.GuestsWhere(haState.Guests, ha.Guest.TakesRoom) {
 		load[g.Node]++
@@ -165,6 +165,6 @@ func (s *Site) staysAway(id string) bool {
 // onlineWithout returns the nodes to which HA moves guests while some others are out of service.
 func (s *Site) onlineWithout(leaving []string) []string {
 	return slices.DeleteFunc(s.v.Names(), func(name string) bool {
-		return slices.Contains(leaving, name) || s.HA.Nodes[name] != ha.HANode{State: "online"}
+		return slices.Contains(leaving, name) || s.HA.Nodes[name] != ha.Node{State: "online"}
 	})
 }

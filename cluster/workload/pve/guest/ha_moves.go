@@ -19,7 +19,7 @@ import (
 // and warnings, and what is not known.
 func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Problems, risks []risk.Risk) {
 	var managed []string
-	var harms []harm.Harm
+	var harms []harm.BrokenRule
 	online, cluster := s.onlineWithout(stop.Nodes), s.EstateOn(s.v.PVEMember())
 	for _, g := range guests {
 		if g.Effect == risk.Stuck || g.Effect == risk.ShutDown {
@@ -43,7 +43,7 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Probl
 			}
 		}
 	}
-	harm.ReportHarm(&ps, harms)
+	harm.Report(&ps, harms)
 	return ps, append(risks, s.findUnread(managed)...)
 }
 

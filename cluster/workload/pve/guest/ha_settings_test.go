@@ -18,7 +18,7 @@ func withRules(sections texts, file string) texts {
 	rules := map[string]any{}
 	for _, e := range pveconf.SectionsOf(file) {
 		guests, nodes := map[string]int{}, map[string]any{}
-		for _, id := range pveconf.SplitNodeList(e.Text("resources")) {
+		for _, id := range pveconf.SplitList(e.Text("resources")) {
 			guests[id] = 1
 		}
 		for name, priority := range parsePriorities(e.Text("nodes")) {

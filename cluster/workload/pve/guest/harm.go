@@ -34,9 +34,9 @@ func (s *Site) EstateOn(f *node.Facts) harm.Estate {
 }
 
 // WarnOfHarm checks the rules for the guests that leave the lost nodes, including those that HA recovers.
-func (l *LostNodes) WarnOfHarm(ps *problem.Problems, fates []RecoveredGuest) {
+func (l *LostNodes) WarnOfHarm(ps *problem.Problems, fates []Recovered) {
 	cluster := l.site.EstateOn(l.site.v.PVEMember())
-	var found []harm.Harm
+	var found []harm.BrokenRule
 	for _, g := range fates {
 		targets := []string{g.To}
 		if g.Way == risk.ByHA {
@@ -44,12 +44,12 @@ func (l *LostNodes) WarnOfHarm(ps *problem.Problems, fates []RecoveredGuest) {
 		}
 		found = append(found, cluster.FindHarmOfMove(pveconf.GuestAt(g.ID, g.From), targets)...)
 	}
-	harm.ReportHarm(ps, found)
+	harm.Report(ps, found)
 }
 
 // ReadSiteForHarm returns nil if there are no guests, or if they cannot be read.
 func ReadSiteForHarm(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node) *Site {
-	if !v.IsPVE() || !HasGuests(v) {
+	if !v.IsPVE() || !AnyIn(v) {
 		return nil
 	}
 
@@ -65,13 +65,13 @@ func ReadSiteForHarm(ctx context.Context, ps *problem.Problems, v *view.View, no
 // WarnOfHarmOfRemoval checks the rules for the guests of nodes that are removed.
 func WarnOfHarmOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node, names []string) {
 	if s := ReadSiteForHarm(ctx, ps, v, nodes); s != nil {
-		harm.ReportHarm(ps, s.findHarmOfRemoval(names))
+		harm.Report(ps, s.findHarmOfRemoval(names))
 	}
 }
 
 // findHarmOfRemoval looks at the guests that will now never return to the nodes, and at those that HA recovers from a dead one.
 // CheckMoves looks at those that the plan moves, and Leftovers names those that stay behind.
-func (s *Site) findHarmOfRemoval(names []string) (found []harm.Harm) {
+func (s *Site) findHarmOfRemoval(names []string) (found []harm.BrokenRule) {
 	member := s.v.PVEMember()
 	if member == nil {
 		return nil

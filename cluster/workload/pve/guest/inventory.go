@@ -31,9 +31,9 @@ type Inventory map[string]*Host
 
 // Host is one node of an Inventory.
 type Host struct {
-	Guests  []RunningGuest // by ID
-	Stopped []GuestConfig  // the other guests and the templates, by ID
-	Tasks   []Task         // those that are not known to be harmless
+	Guests  []Running // by ID
+	Stopped []Config  // the other guests and the templates, by ID
+	Tasks   []Task    // those that are not known to be harmless
 
 	TotalMemory, FreeMemory int // in MiB
 	QEMU                    qemuVersion
@@ -55,9 +55,9 @@ type Host struct {
 	access   string // user.cfg, with only the names of the users
 }
 
-// RunningGuest is a guest that runs on a node.
-type RunningGuest struct {
-	GuestConfig
+// Running is a guest that runs on a node.
+type Running struct {
+	Config
 	IsKnown  bool // its file could be read
 	IsPaused bool
 	Needs    int // the MiB that it takes on another node
@@ -96,7 +96,7 @@ const inventoryLimit = 3 * time.Minute
 // ReadInventory asks each node of Proxmox VE once. Elsewhere it asks nobody, and returns nil. If there are guests, the
 // nodes also try the logins that a migration needs.
 func ReadInventory(ctx context.Context, v *view.View, nodes map[string]node.Node) (Inventory, error) {
-	return readInventory(ctx, v, nodes, HasGuests(v))
+	return readInventory(ctx, v, nodes, AnyIn(v))
 }
 
 // ReadInventoryForFailures is ReadInventory without the logins: after a failure, no guest migrates.
@@ -132,9 +132,9 @@ func readInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 	})
 }
 
-// GuestsAtHome returns the guests whose files belong to these nodes, running or not. The cluster must have guests.
-func GuestsAtHome(v *view.View, nodes []string) []string {
-	homes := HomesOf(ha.HAContact(v).Facts.PVE)
+// AtHome returns the guests whose files belong to these nodes, running or not. The cluster must have guests.
+func AtHome(v *view.View, nodes []string) []string {
+	homes := HomesOf(ha.Contact(v).Facts.PVE)
 	maps.DeleteFunc(homes, func(_, home string) bool {
 		return !slices.ContainsFunc(nodes, func(name string) bool { return name == home || node.IsHostname(v.Node(name).Facts.Hostname, home) })
 	})
@@ -222,11 +222,11 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 	h.vzdump = vzdump
 	processes, processesErr := decodeByGuest[vmProcess](text("processes"))
 	states, statesErr := decodeByGuest[vmState](text("vm-states"))
-	configs := ParseGuestConfigs(files)
+	configs := ParseConfigs(files)
 	for id := range strings.FieldsSeq(text("guests")) {
-		g := RunningGuest{GuestConfig: GuestConfig{ID: id}, IsPaused: states[id].isPaused()}
+		g := Running{Config: Config{ID: id}, IsPaused: states[id].isPaused()}
 		if c := configs[id]; c != nil {
-			g.GuestConfig, g.IsKnown, g.Needs = *c, true, c.Memory
+			g.Config, g.IsKnown, g.Needs = *c, true, c.Memory
 		} else if !pveconf.GuestID.MatchString(id) || cmp.Or(homes[id], name) != name {
 			continue
 		}
@@ -239,7 +239,7 @@ func parseHost(sec map[string]node.Section, name string, homes map[string]string
 		}
 		h.Guests = append(h.Guests, g)
 	}
-	slices.SortFunc(h.Guests, func(a, b RunningGuest) int { return pveconf.CompareGuestIDs(a.ID, b.ID) })
+	slices.SortFunc(h.Guests, func(a, b Running) int { return pveconf.CompareGuestIDs(a.ID, b.ID) })
 	h.Stopped = stoppedAmong(configs, h.Guests)
 	return h, cmp.Or(r.Err(), vzdumpErr, processesErr, statesErr)
 }

@@ -25,8 +25,8 @@ type RecoveryOptions struct {
 	FromReplica bool
 }
 
-// RecoveredGuest is the fate of one guest of a lost node.
-type RecoveredGuest struct {
+// Recovered is the fate of one guest of a lost node.
+type Recovered struct {
 	risk.Recovery
 	IsTemplate bool
 	StaysDown  bool         // it is meant to run, and will not
@@ -49,12 +49,12 @@ type lostPlacement struct {
 }
 
 // PlaceGuests sorts the guests of the lost nodes, and chooses a target for each that can move. The result is ordered by node and ID.
-func (l *LostNodes) PlaceGuests(o RecoveryOptions) []RecoveredGuest {
+func (l *LostNodes) PlaceGuests(o RecoveryOptions) []Recovered {
 	stop := risk.Stop{Options: risk.Options{GuestOptions: risk.GuestOptions{To: o.To}}}
 	p := lostPlacement{l.site.newPlacement(stop, nil, nil), l, o, l.site.v.PVEMember().PVE}
 
-	var fates []RecoveredGuest
-	var others []RunningGuest
+	var fates []Recovered
+	var others []Running
 	for _, lost := range l.Nodes {
 		for _, c := range lost.guests {
 			g := asOffline(c, lost.Name)
@@ -66,11 +66,11 @@ func (l *LostNodes) PlaceGuests(o RecoveryOptions) []RecoveredGuest {
 		}
 	}
 
-	slices.SortStableFunc(others, func(a, b RunningGuest) int { return cmp.Compare(b.Memory, a.Memory) })
+	slices.SortStableFunc(others, func(a, b Running) int { return cmp.Compare(b.Memory, a.Memory) })
 	for _, g := range others {
 		fates = append(fates, p.placeLostGuest(g))
 	}
-	slices.SortFunc(fates, func(a, b RecoveredGuest) int {
+	slices.SortFunc(fates, func(a, b Recovered) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), pveconf.CompareGuestIDs(a.ID, b.ID))
 	})
 	return fates
@@ -82,9 +82,9 @@ func (p lostPlacement) isManaged(id string) bool {
 }
 
 // leaveToHA returns the fate of a guest that HA manages. Only HA may move it.
-func (p lostPlacement) leaveToHA(g RunningGuest) RecoveredGuest {
+func (p lostPlacement) leaveToHA(g Running) Recovered {
 	requested := ha.RequestedState(p.pve, g.ID)
-	fate := RecoveredGuest{Recovery: risk.Recovery{ID: g.ID, Name: g.Name, From: g.node, Way: risk.ByHA}}
+	fate := Recovered{Recovery: risk.Recovery{ID: g.ID, Name: g.Name, From: g.node, Way: risk.ByHA}}
 	online := lists.Filter(p.v.WritableMembers(), func(name string) bool { return !p.HA.IsInMaintenance(name) })
 	choices, rule := p.ChoicesOfHA(g.ID, online)
 
@@ -103,7 +103,7 @@ func (p lostPlacement) leaveToHA(g RunningGuest) RecoveredGuest {
 		return fate.Reason == ""
 	})
 	if len(fit) == 0 {
-		fate.Reason, fate.Remedy, fate.StaysDown = cmp.Or(fate.Reason, "all other nodes are in maintenance mode"), howto.Say(ha.SeeHAStatus), true
+		fate.Reason, fate.Remedy, fate.StaysDown = cmp.Or(fate.Reason, "all other nodes are in maintenance mode"), howto.Say(ha.SeeStatus), true
 		return fate
 	}
 	p.free[p.roomiest(fit)] -= g.Memory
@@ -130,8 +130,8 @@ func (p lostPlacement) whyHAIgnores(id, rule string) string {
 }
 
 // placeLostGuest returns the fate of a guest outside HA.
-func (p lostPlacement) placeLostGuest(g RunningGuest) RecoveredGuest {
-	fate := RecoveredGuest{Recovery: risk.Recovery{ID: g.ID, Name: g.Name, From: g.node, Way: risk.NotRecovered}}
+func (p lostPlacement) placeLostGuest(g Running) Recovered {
+	fate := Recovered{Recovery: risk.Recovery{ID: g.ID, Name: g.Name, From: g.node, Way: risk.NotRecovered}}
 	fate.IsTemplate, fate.StaysDown = g.IsTemplate, g.StartsAtBoot && !g.IsTemplate
 	if fate.Reason, fate.Remedy = p.whatTiesLostGuest(g); fate.Reason != "" {
 		return fate
@@ -163,9 +163,9 @@ func (p lostPlacement) placeLostGuest(g RunningGuest) RecoveredGuest {
 
 // findLeftVolumes returns the volumes that a guest's target lacks: detached disks, those of snapshots, and cloud-init's drive.
 // No migration would work without them (QemuMigrate.pm, scan_local_volumes).
-func (p lostPlacement) findLeftVolumes(g RunningGuest, target string) (names []string) {
-	needed := p.neededLocalVolumes(g.GuestConfig)
-	for _, v := range p.LocalVolumes(g.GuestConfig) {
+func (p lostPlacement) findLeftVolumes(g Running, target string) (names []string) {
+	needed := p.neededLocalVolumes(g.Config)
+	for _, v := range p.LocalVolumes(g.Config) {
 		isNeeded := slices.ContainsFunc(needed, func(other pveconf.Volume) bool { return other.Name == v.Name })
 		_, hasReplica := p.members[target].replicaAges[p.datasetOf(v)]
 		if !isNeeded && !v.IsCD && !hasReplica && op.IsPlainVolume(v.Name) {
@@ -176,7 +176,7 @@ func (p lostPlacement) findLeftVolumes(g RunningGuest, target string) (names []s
 }
 
 // chooseLostTarget sets To and Starts. A guest for which no node has room still moves, so that the admin can make room.
-func (p lostPlacement) chooseLostTarget(fate *RecoveredGuest, g RunningGuest, fit []string) {
+func (p lostPlacement) chooseLostTarget(fate *Recovered, g Running, fit []string) {
 	roomy := lists.Filter(fit, func(name string) bool { return p.free[name] >= g.Memory })
 	switch {
 	case g.IsTemplate:
@@ -197,9 +197,9 @@ func (p lostPlacement) chooseLostTarget(fate *RecoveredGuest, g RunningGuest, fi
 	}
 }
 
-func (p lostPlacement) useReplica(fate *RecoveredGuest, g RunningGuest) {
+func (p lostPlacement) useReplica(fate *Recovered, g Running) {
 	fate.Way = risk.FromReplica
-	for _, v := range p.LocalVolumes(g.GuestConfig) {
+	for _, v := range p.LocalVolumes(g.Config) {
 		if p.isReplicable(v) {
 			fate.Datasets = lists.AppendNew(fate.Datasets, p.datasetOf(v))
 		}
@@ -214,7 +214,7 @@ func (p lostPlacement) useReplica(fate *RecoveredGuest, g RunningGuest) {
 }
 
 // whatTiesLostGuest returns why no node can take a guest, whatever disks it has, or "".
-func (p lostPlacement) whatTiesLostGuest(g RunningGuest) (reason string, remedy howto.Remedy) {
+func (p lostPlacement) whatTiesLostGuest(g Running) (reason string, remedy howto.Remedy) {
 	for _, name := range p.v.WritableMembers() {
 		if slices.Contains(p.members[name].running, g.ID) {
 			return "a process of the guest is running on " + name,
@@ -228,7 +228,7 @@ func (p lostPlacement) whatTiesLostGuest(g RunningGuest) (reason string, remedy 
 		return "the guest is locked (" + g.Lock + ")", howto.If(fmt.Sprintf(
 			"If the interrupted task has done no harm, remove the lock from the guest's file in /etc/pve/nodes/%s, and run the command again", g.node))
 	}
-	for _, v := range p.neededLocalVolumes(g.GuestConfig) {
+	for _, v := range p.neededLocalVolumes(g.Config) {
 		switch {
 		case v.IsCD:
 			return "the guest uses local CD/DVD " + v.Name, removeLine
@@ -244,13 +244,13 @@ func (p lostPlacement) whatTiesLostGuest(g RunningGuest) (reason string, remedy 
 
 // findTargets returns the nodes that can run a guest, each with the age of its replica in seconds, or 0 if it needs none.
 // If there is no such node, it returns the reason.
-func (p lostPlacement) findTargets(g RunningGuest) (ages map[string]int64, reason string) {
+func (p lostPlacement) findTargets(g Running) (ages map[string]int64, reason string) {
 	const mostReasons = 3
 	var reasons []string
 	ages = map[string]int64{}
 	for _, name := range p.availableTargets() {
 		age, reason := p.replicaAge(g, name)
-		if reason = cmp.Or(reason, p.WhatIsMissing(g.GuestConfig, name)); reason == "" {
+		if reason = cmp.Or(reason, p.WhatIsMissing(g.Config, name)); reason == "" {
 			ages[name] = age
 		} else if len(reasons) < mostReasons {
 			reasons = lists.AppendNew(reasons, reason)
@@ -264,11 +264,11 @@ func (p lostPlacement) findTargets(g RunningGuest) (ages map[string]int64, reaso
 
 // replicaAge returns the age of the oldest replica that a guest needs on a node, or why one is missing. It goes by the node's
 // snapshots, because the state of the job is on the lost node.
-func (p lostPlacement) replicaAge(g RunningGuest, name string) (seconds int64, reason string) {
+func (p lostPlacement) replicaAge(g Running, name string) (seconds int64, reason string) {
 	there := p.members[name]
 	job, hasJob := p.findJobBetween(g, name)
 	isFormerHome := slices.Contains(RecoveredFrom(p.v, name), g.ID) // its job was removed, but it still has its own disks
-	for _, v := range p.neededLocalVolumes(g.GuestConfig) {
+	for _, v := range p.neededLocalVolumes(g.Config) {
 		age, exists := there.replicaAges[p.datasetOf(v)]
 		switch {
 		case !p.isReplicable(v) || len(p.ReplicasOf(g.ID)) == 0 && !isFormerHome:
@@ -286,7 +286,7 @@ func (p lostPlacement) replicaAge(g RunningGuest, name string) (seconds int64, r
 }
 
 // findJobBetween returns the job between a guest's node and another. Proxmox VE may have reversed it during a recovery that was undone.
-func (p lostPlacement) findJobBetween(g RunningGuest, name string) (replicationJob, bool) {
+func (p lostPlacement) findJobBetween(g Running, name string) (replicationJob, bool) {
 	if job, exists := p.findJob(g.ID, g.node); exists && job.source == name {
 		return job, true
 	}
@@ -295,7 +295,7 @@ func (p lostPlacement) findJobBetween(g RunningGuest, name string) (replicationJ
 
 // findJobToLostNode returns the job that would overwrite the lost node's disks once a guest is on its target. Proxmox VE reverses
 // the job to that target, unless it has already reversed another one during a recovery that was undone (ReplicationState.pm, job_status).
-func (p lostPlacement) findJobToLostNode(g RunningGuest, target string) replicationJob {
+func (p lostPlacement) findJobToLostNode(g Running, target string) replicationJob {
 	job, exists := p.findJob(g.ID, g.node)
 	if !exists {
 		job, _ = p.findJob(g.ID, target)
@@ -317,12 +317,12 @@ func ConfirmRecoveries(planned []risk.Recovery, after *node.PVE) []risk.Recovery
 	return confirmed
 }
 
-// HowToRecoverGuests offers drain --offline for a node that has failed, or has been removed.
-func HowToRecoverGuests(name string) howto.Remedy {
+// HowToRecover offers drain --offline for a node that has failed, or has been removed.
+func HowToRecover(name string) howto.Remedy {
 	return howto.If("Once "+name+" is powered off, recover its guests on the other nodes", howto.Tool("drain", name, "--offline"))
 }
 
-// HowToRecoverWithoutHA is HowToRecoverGuests for a guest that HA manages, but does not recover. The master has a round every ten seconds.
+// HowToRecoverWithoutHA is HowToRecover for a guest that HA manages, but does not recover. The master has a round every ten seconds.
 func HowToRecoverWithoutHA(p *node.PVE, id, name string) howto.Remedy {
 	_, number, _ := strings.Cut(id, ":")
 	isPeer := slices.ContainsFunc(p.Peers, func(peer node.PVEPeer) bool { return peer.Name == name })
@@ -332,16 +332,16 @@ func HowToRecoverWithoutHA(p *node.PVE, id, name string) howto.Remedy {
 	}
 	return howto.Join(
 		howto.Step("On any member, make HA release the guest", howto.OnAny("ha-manager set "+id+" --state ignored && sleep 25")),
-		HowToRecoverGuests(name),
+		HowToRecover(name),
 		undrain,
 		howto.If("Then return the guest to HA", howto.OnAny("ha-manager set "+id+" --state "+ha.RequestedState(p, id))))
 }
 
 // WarnOfRecovery adds what the admin must know before the guests are recovered. With noOutage, a guest that stays down is refused.
-func WarnOfRecovery(ps *problem.Problems, fates []RecoveredGuest, noOutage bool) {
-	stuck := lists.Filter(fates, func(g RecoveredGuest) bool { return g.Remedy != howto.None })
-	for _, alike := range lists.GroupBy(stuck, func(g RecoveredGuest) string { return g.From + g.Remedy.String() }) {
-		isRefused := noOutage && slices.ContainsFunc(alike, func(g RecoveredGuest) bool { return g.StaysDown })
+func WarnOfRecovery(ps *problem.Problems, fates []Recovered, noOutage bool) {
+	stuck := lists.Filter(fates, func(g Recovered) bool { return g.Remedy != howto.None })
+	for _, alike := range lists.GroupBy(stuck, func(g Recovered) string { return g.From + g.Remedy.String() }) {
+		isRefused := noOutage && slices.ContainsFunc(alike, func(g Recovered) bool { return g.StaysDown })
 		report := ps.AddUndone
 		if isRefused {
 			report = ps.Add
@@ -359,7 +359,7 @@ func WarnOfRecovery(ps *problem.Problems, fates []RecoveredGuest, noOutage bool)
 }
 
 // RecoveredIDs returns the IDs of guests.
-func RecoveredIDs(guests []RecoveredGuest) []string {
+func RecoveredIDs(guests []Recovered) []string {
 	var ids []string
 	for _, g := range guests {
 		ids = append(ids, g.ID)

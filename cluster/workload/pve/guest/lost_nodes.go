@@ -35,7 +35,7 @@ type LostNode struct {
 	Addresses []string // those of its links, and its management address
 	Answers   []string // the signs of life that Probe has found, such as "10.0.0.3 (ping) from n1"
 
-	guests []GuestConfig // by ID
+	guests []Config // by ID
 }
 
 // lostAnswer is one member's answer to look_at_lost_nodes.
@@ -45,33 +45,33 @@ type lostAnswer struct {
 	replicasErr error
 }
 
-// HasGuestsOn reports whether /etc/pve has guests in the directory of a node.
-func HasGuestsOn(v *view.View, name string) bool {
+// AnyOn reports whether /etc/pve has guests in the directory of a node.
+func AnyOn(v *view.View, name string) bool {
 	member := v.PVEMember()
-	return member != nil && len(GuestFiles(member.PVE, name)) > 0
+	return member != nil && len(FilesOn(member.PVE, name)) > 0
 }
 
-// HasUnmanagedGuestsOn is HasGuestsOn for the guests outside HA.
-func HasUnmanagedGuestsOn(v *view.View, name string) bool {
+// AnyUnmanagedOn is AnyOn for the guests outside HA.
+func AnyUnmanagedOn(v *view.View, name string) bool {
 	member := v.PVEMember()
 	if member == nil {
 		return false
 	}
-	ha := ha.HAOf(member.PVE)
-	return slices.ContainsFunc(GuestFiles(member.PVE, name), func(file string) bool { return ha.FindGuest(pveconf.GuestIDOf(file)) < 0 })
+	ha := ha.StateOf(member.PVE)
+	return slices.ContainsFunc(FilesOn(member.PVE, name), func(file string) bool { return ha.FindGuest(pveconf.GuestIDOf(file)) < 0 })
 }
 
-// GuestsMeantToRun returns the guests of an offline node that start at boot, or that HA is to keep running and has not given up.
+// MeantToRun returns the guests of an offline node that start at boot, or that HA is to keep running and has not given up.
 // Nobody knows whether the others were running.
-func GuestsMeantToRun(v *view.View, name string) []string {
+func MeantToRun(v *view.View, name string) []string {
 	member := v.PVEMember()
 	if member == nil {
 		return nil
 	}
 
 	var ids []string
-	haState := ha.HAOf(member.PVE)
-	for _, file := range GuestFiles(member.PVE, name) {
+	haState := ha.StateOf(member.PVE)
+	for _, file := range FilesOn(member.PVE, name) {
 		id := pveconf.GuestIDOf(file)
 		isMeantToRun := slices.Contains(member.PVE.Onboot[name], file)
 		if state := haState.Guest(id).State; state != "" {
@@ -84,16 +84,16 @@ func GuestsMeantToRun(v *view.View, name string) []string {
 	return ids
 }
 
-// GuestsThatMayHaveRun returns the guests of an offline node that have neither onboot nor HA, except for templates.
-func GuestsThatMayHaveRun(v *view.View, name string) []string {
+// MayHaveRun returns the guests of an offline node that have neither onboot nor HA, except for templates.
+func MayHaveRun(v *view.View, name string) []string {
 	member := v.PVEMember()
 	if member == nil {
 		return nil
 	}
 
 	var ids []string
-	ha := ha.HAOf(member.PVE)
-	for _, file := range lists.Without(GuestFiles(member.PVE, name), slices.Concat(member.PVE.Onboot[name], member.PVE.Templates[name])) {
+	ha := ha.StateOf(member.PVE)
+	for _, file := range lists.Without(FilesOn(member.PVE, name), slices.Concat(member.PVE.Onboot[name], member.PVE.Templates[name])) {
 		if id := pveconf.GuestIDOf(file); ha.FindGuest(id) < 0 {
 			ids = append(ids, id)
 		}
@@ -147,7 +147,7 @@ func parseLostNodes(site *Site, names []string, answers map[string]remote.Sectio
 		l.Nodes = append(l.Nodes, LostNode{
 			Name:      name,
 			Addresses: addressesOfLost(site.v, name, certificate),
-			guests:    stoppedAmong(ParseGuestConfigs(r.Text("configurations:"+name, "read the guests of "+name)), nil),
+			guests:    stoppedAmong(ParseConfigs(r.Text("configurations:"+name, "read the guests of "+name)), nil),
 		})
 	}
 	return l, node.WrapError(reader, r.Err())
@@ -243,7 +243,7 @@ func (l *LostNodes) noteAnswer(member, line string) {
 	}
 }
 
-// GuestFiles returns the configurations of guests in the directory of a node.
-func GuestFiles(p *node.PVE, name string) []string {
-	return lists.Filter(p.Homes[name], func(file string) bool { return pveconf.GuestConf.MatchString(path.Base(file)) })
+// FilesOn returns the configurations of guests in the directory of a node.
+func FilesOn(p *node.PVE, name string) []string {
+	return lists.Filter(p.Homes[name], func(file string) bool { return pveconf.GuestFileName.MatchString(path.Base(file)) })
 }

@@ -17,7 +17,7 @@ import (
 // QemuMigrate.pm and LXC/Migrate.pm. They also cover what Proxmox VE finds out only by a migration that fails.
 type Site struct {
 	Inventory Inventory
-	HA        ha.HAState
+	HA        ha.State
 
 	v          *view.View
 	storages   map[string]storage
@@ -48,8 +48,8 @@ func (inventory Inventory) isSharedKind(kind string) bool {
 
 // NewSite reads the settings from a node with quorum, if there is one.
 func NewSite(v *view.View, inventory Inventory) *Site {
-	s := &Site{Inventory: inventory, HA: ha.ReadHA(v), v: v, storages: map[string]storage{}}
-	on := ha.HAContact(v)
+	s := &Site{Inventory: inventory, HA: ha.Read(v), v: v, storages: map[string]storage{}}
+	on := ha.Contact(v)
 	if on == nil {
 		return s
 	}
@@ -58,11 +58,11 @@ func NewSite(v *view.View, inventory Inventory) *Site {
 	for _, e := range pveconf.ParseEntries(p.Files["storage.cfg"]) {
 		s.storages[e.ID] = storage{
 			kind: e.Kind, isShared: pveconf.IsTrue(e.Text("shared")) || inventory.isSharedKind(e.Kind),
-			isDisabled: pveconf.IsTrue(e.Text("disable")), nodes: pveconf.SplitNodeList(e.Text("nodes")), content: pveconf.SplitNodeList(e.Text("content")),
+			isDisabled: pveconf.IsTrue(e.Text("disable")), nodes: pveconf.SplitList(e.Text("nodes")), content: pveconf.SplitList(e.Text("content")),
 		}
 	}
 	s.rules, s.replication, s.datacenter = s.readHAConfig(p), parseReplication(p), migration.ParseDatacenter(p.Datacenter)
-	addrs, _ := migration.MigrationAddrs(v, s.datacenter.ReadMigration().Network)
+	addrs, _ := migration.Addrs(v, s.datacenter.ReadMigration().Network)
 	for name, found := range addrs {
 		if len(found) != 1 {
 			s.offNetwork = append(s.offNetwork, name)
@@ -72,24 +72,24 @@ func NewSite(v *view.View, inventory Inventory) *Site {
 }
 
 // LocalVolumes returns the volumes of a guest that only its node has.
-func (s *Site) LocalVolumes(c GuestConfig) []pveconf.Volume {
+func (s *Site) LocalVolumes(c Config) []pveconf.Volume {
 	return lists.Filter(c.Volumes, func(v pveconf.Volume) bool {
 		return (v.Storage != "" || !v.IsShared) && !s.storages[v.Storage].isShared
 	})
 }
 
 // hasLocalDisks reports whether a migration copies more than a few megabytes.
-func (s *Site) hasLocalDisks(c GuestConfig) bool {
+func (s *Site) hasLocalDisks(c Config) bool {
 	return slices.ContainsFunc(s.LocalVolumes(c), func(v pveconf.Volume) bool { return !v.IsSmall })
 }
 
 // whatTies returns why a running guest cannot migrate to any node, or "". HA forces its migrations, and so
 // leaves USB devices and ports behind.
-func (s *Site) whatTies(g RunningGuest, isHA bool) string {
+func (s *Site) whatTies(g Running, isHA bool) string {
 	if !g.IsKnown {
 		return "the guest's configuration cannot be read"
 	}
-	for _, v := range s.LocalVolumes(g.GuestConfig) {
+	for _, v := range s.LocalVolumes(g.Config) {
 		if reason := s.whatTiesVolume(g, v); reason != "" {
 			return reason
 		}
@@ -120,7 +120,7 @@ var linkedClone = regexp.MustCompile(`[:/]base(vol)?-\d+-`)
 // volumeOwner finds the number of the guest to which a volume belongs: its directory, or else the one in its name.
 var volumeOwner = regexp.MustCompile(`:(?:vm-|subvol-)?(\d+)[/-]`)
 
-func (s *Site) whatTiesVolume(g RunningGuest, v pveconf.Volume) string {
+func (s *Site) whatTiesVolume(g Running, v pveconf.Volume) string {
 	kind := s.storages[v.Storage].kind
 	keepsSnapshots := kind == "zfspool" && len(s.ReplicasOf(g.ID)) > 0
 	if g.IsContainer() {
@@ -146,7 +146,7 @@ func (s *Site) whatTiesVolume(g RunningGuest, v pveconf.Volume) string {
 }
 
 // WhatIsMissing returns why a node cannot run a guest at all, or "".
-func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
+func (s *Site) WhatIsMissing(c Config, name string) string {
 	for _, v := range c.Volumes {
 		if st := s.storages[v.Storage]; st.isDisabled || len(st.nodes) > 0 && !slices.Contains(st.nodes, name) {
 			return fmt.Sprintf("storage %s is not available on %s", v.Storage, name)
@@ -178,10 +178,10 @@ func (s *Site) WhatIsMissing(c GuestConfig, name string) string {
 }
 
 // whatHinders returns why a running guest cannot migrate to one node, or "". It leaves memory out.
-func (s *Site) whatHinders(g RunningGuest, from *Host, name string, isHA bool) string {
+func (s *Site) whatHinders(g Running, from *Host, name string, isHA bool) string {
 	to, forbidden := s.Inventory[name], s.whatReplicationForbids(g, name, isHA)
 	noLogin := s.Inventory.whyNoLogin(from.name, name)
-	switch missing := s.WhatIsMissing(g.GuestConfig, name); {
+	switch missing := s.WhatIsMissing(g.Config, name); {
 	case to == nil:
 		return name + " is unreachable"
 	case missing != "":

@@ -17,7 +17,7 @@ func (p *placement) isAllowedTarget(name string) bool {
 }
 
 // isShutdownRequested goes by the plan once there is one, because tags may change.
-func (p *placement) isShutdownRequested(g RunningGuest) bool {
+func (p *placement) isShutdownRequested(g Running) bool {
 	if p.planned != nil {
 		return p.planned[g.ID].IsRequested
 	}
@@ -25,7 +25,7 @@ func (p *placement) isShutdownRequested(g RunningGuest) bool {
 }
 
 // isNamedBy reports whether a value of --shutdown means the guest.
-func (c GuestConfig) isNamedBy(word string) bool {
+func (c Config) isNamedBy(word string) bool {
 	if tag, isTag := strings.CutPrefix(word, "tag:"); isTag {
 		return slices.Contains(c.Tags, strings.ToLower(tag))
 	}
@@ -75,7 +75,7 @@ func (s *Site) checkTargetsOfHA(ps *problem.Problems, g risk.Guest, choices, to 
 
 func (s *Site) hasGuestNamed(word string) bool {
 	for _, h := range s.Inventory {
-		if slices.ContainsFunc(append(h.RunningConfigs(), h.Stopped...), func(c GuestConfig) bool { return c.isNamedBy(word) }) {
+		if slices.ContainsFunc(append(h.RunningConfigs(), h.Stopped...), func(c Config) bool { return c.isNamedBy(word) }) {
 			return true
 		}
 	}
@@ -83,13 +83,13 @@ func (s *Site) hasGuestNamed(word string) bool {
 }
 
 // RunningConfigs returns the files of the running guests. h may be nil.
-func (h *Host) RunningConfigs() []GuestConfig {
+func (h *Host) RunningConfigs() []Config {
 	if h == nil {
 		return nil
 	}
-	var configs []GuestConfig
+	var configs []Config
 	for _, g := range h.Guests {
-		configs = append(configs, g.GuestConfig)
+		configs = append(configs, g.Config)
 	}
 	return configs
 }

@@ -10,8 +10,8 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// WantsGuestsBack reports whether a node lists guests that clusterctl has moved away or shut down.
-func WantsGuestsBack(n *view.Node) bool {
+// AnyWantedBack reports whether a node lists guests that clusterctl has moved away or shut down.
+func AnyWantedBack(n *view.Node) bool {
 	return n.Facts != nil && n.Facts.PVE != nil && len(n.Facts.PVE.Displaced) > 0
 }
 

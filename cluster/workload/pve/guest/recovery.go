@@ -56,7 +56,7 @@ func (s *Site) AddRecovery(e *risk.Effects, members []string, sides []risk.Side)
 		}
 	}
 	for _, name := range quorate {
-		if h := s.Inventory[name]; h != nil && s.HA.Nodes[name] == (ha.HANode{State: "online"}) {
+		if h := s.Inventory[name]; h != nil && s.HA.Nodes[name] == (ha.Node{State: "online"}) {
 			r.online, r.free[name] = append(r.online, name), h.FreeMemory
 		}
 	}
@@ -97,7 +97,7 @@ func (r *recovery) addGuestUnknown(id string, remedy howto.Remedy, format string
 
 func (r *recovery) addUnknowns() {
 	if r.HA.Err != nil {
-		r.AddUnknown(howto.Say(ha.SeeHAStatus), "cannot determine the HA status: %v", r.HA.Err)
+		r.AddUnknown(howto.Say(ha.SeeStatus), "cannot determine the HA status: %v", r.HA.Err)
 	}
 	var ps problem.Problems
 	ha.DiagnoseToken(&ps, r.v)
@@ -110,7 +110,7 @@ func (r *recovery) addUnknowns() {
 func (r *recovery) recoverAll(quorate []string) {
 	hasMaster := slices.ContainsFunc(quorate, func(name string) bool { return !r.isStoppedOn(name, ha.CrmUnit) })
 	var recovered []string
-	guests, homes := map[string]RunningGuest{}, map[string]string{}
+	guests, homes := map[string]Running{}, map[string]string{}
 	for _, name := range r.lost {
 		for _, g := range cmp.Or(r.Inventory[name], &Host{}).Guests {
 			guests[g.ID], homes[g.ID] = g, name
@@ -128,9 +128,9 @@ func (r *recovery) recoverAll(quorate []string) {
 		case r.HA.Disarm != "":
 			r.addStoppedGuest(id, "HA is disarmed", howto.Step("On any cluster node, arm HA", howto.OnAny("ha-manager crm-command arm-ha")))
 		case r.HA.Guests[i].State != "started":
-			r.addStoppedGuest(id, "the guest's HA state is "+r.HA.Guests[i].State, howto.Say(ha.SeeHAStatus))
+			r.addStoppedGuest(id, "the guest's HA state is "+r.HA.Guests[i].State, howto.Say(ha.SeeStatus))
 		case !guests[id].IsKnown:
-			r.AddUnknown(howto.Say(ha.SeeHAStatus), "cannot read the configuration of %s", id)
+			r.AddUnknown(howto.Say(ha.SeeStatus), "cannot read the configuration of %s", id)
 		default:
 			recovered = append(recovered, id)
 			r.recoverGuest(guests[id], r.HA.Guests[i].Node)
@@ -143,7 +143,7 @@ func (r *recovery) recoverAll(quorate []string) {
 }
 
 // recoverGuest judges the node that HA chooses, and those that it would choose under another load. HA ignores disks and devices.
-func (r *recovery) recoverGuest(g RunningGuest, from string) {
+func (r *recovery) recoverGuest(g Running, from string) {
 	choices, _ := r.ChoicesOfHA(g.ID, r.online)
 	to := r.targets[g.ID]
 	switch {
@@ -152,7 +152,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 			howto.Step("Bring another node back into service (see ha-manager status)"))
 		return
 	case !slices.Contains(r.lost, from):
-		r.addGuestUnknown(g.ID, howto.Say(ha.SeeHAStatus), "HA expects %s to be on %s, but the guest is running on another node", g.ID, from)
+		r.addGuestUnknown(g.ID, howto.Say(ha.SeeStatus), "HA expects %s to be on %s, but the guest is running on another node", g.ID, from)
 		return
 	case to == "":
 		rule := r.rules.describeRules(g.ID)
@@ -206,7 +206,7 @@ func (r *recovery) recoverGuest(g RunningGuest, from string) {
 
 // guessByMemory approximates the static and the dynamic scheduler. It returns the node with the most room among those where
 // the guest can start, so that the others are only doubts. A guest follows those with which it has to stay.
-func (r *recovery) guessByMemory(g RunningGuest, choices []string) string {
+func (r *recovery) guessByMemory(g Running, choices []string) string {
 	if guess := r.guesses[g.ID]; slices.Contains(choices, guess) {
 		return guess
 	}
@@ -225,15 +225,15 @@ func (r *recovery) guessByMemory(g RunningGuest, choices []string) string {
 const howToFreeOfDevice = "Use a resource mapping for the device, or remove the device from the guest."
 
 // whatKeepsDown returns why a guest cannot start on a node while its own is lost, or "".
-func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason string, remedy howto.Remedy) {
-	if missing := s.WhatIsMissing(g.GuestConfig, name); missing != "" {
+func (s *Site) whatKeepsDown(g Running, name string) (reason string, remedy howto.Remedy) {
+	if missing := s.WhatIsMissing(g.Config, name); missing != "" {
 		return missing, howto.Step("Provide the required storage, bridges and CPU on all nodes, or use an HA rule to keep the guest off that node")
 	}
 	if s.isStoppedOn(name, ha.LrmUnit) { // HA chooses such a node too, and freezes the guest there
 		return "pve-ha-lrm is not running on " + name,
 			howto.Step("On "+name+", enable and start pve-ha-lrm", howto.On(name, "systemctl enable --now pve-ha-lrm"))
 	}
-	for _, v := range s.neededLocalVolumes(g.GuestConfig) {
+	for _, v := range s.neededLocalVolumes(g.Config) {
 		if v.IsCD {
 			return "the guest uses local CD/DVD " + v.Name, howto.Step("Eject the CD/DVD from the guest")
 		}
@@ -248,7 +248,7 @@ func (s *Site) whatKeepsDown(g RunningGuest, name string) (reason string, remedy
 }
 
 // neededLocalVolumes returns the local volumes without which a guest does not start. Cloud-init's drive is recreated at each start.
-func (s *Site) neededLocalVolumes(c GuestConfig) []pveconf.Volume {
+func (s *Site) neededLocalVolumes(c Config) []pveconf.Volume {
 	return lists.Filter(s.LocalVolumes(c), func(v pveconf.Volume) bool {
 		return !v.InSnapshot && !v.IsUnused && !CloudInitDrive.MatchString(v.Name)
 	})
@@ -277,17 +277,17 @@ func (s *Site) FindGuest(mac, host string, addr netip.Addr) (id, node string) {
 
 // FindCaveat returns why no guest would survive the failure of a node, as far as the facts show, or "".
 func FindCaveat(v *view.View) string {
-	switch ha := ha.ReadHA(v); {
+	switch ha := ha.Read(v); {
 	case ha.Disarm != "":
 		return "HA is disarmed"
-	case !ha.MayHaveGuests() && HasGuests(v):
+	case !ha.MayHaveGuests() && AnyIn(v):
 		return "no guests are managed by HA"
 	}
 	return ""
 }
 
 // checkReplicas adds what is wrong with a guest's replicas on the nodes that HA may choose.
-func (r *recovery) checkReplicas(g RunningGuest, from string, choices []string) {
+func (r *recovery) checkReplicas(g Running, from string, choices []string) {
 	for _, job := range r.jobsNeededBy(g, choices) {
 		r.AddChecked("replication")
 		for _, risk := range job.unread {
@@ -304,8 +304,8 @@ func (r *recovery) checkReplicas(g RunningGuest, from string, choices []string) 
 }
 
 // jobsNeededBy returns the jobs from whose replicas a guest would start on some nodes.
-func (s *Site) jobsNeededBy(g RunningGuest, nodes []string) []replicationJob {
-	if !slices.ContainsFunc(s.LocalVolumes(g.GuestConfig), s.isReplicable) {
+func (s *Site) jobsNeededBy(g Running, nodes []string) []replicationJob {
+	if !slices.ContainsFunc(s.LocalVolumes(g.Config), s.isReplicable) {
 		return nil
 	}
 	return lists.Filter(s.jobsOf(g.ID), func(job replicationJob) bool {
@@ -314,7 +314,7 @@ func (s *Site) jobsNeededBy(g RunningGuest, nodes []string) []replicationJob {
 }
 
 // oldestReplica returns in seconds how much a guest loses at most if it starts on one of some nodes.
-func (s *Site) oldestReplica(g RunningGuest, from string, nodes []string) (age int64) {
+func (s *Site) oldestReplica(g Running, from string, nodes []string) (age int64) {
 	for _, job := range s.jobsNeededBy(g, nodes) {
 		age = max(age, s.replicationOn(from).age(job))
 	}
@@ -340,7 +340,7 @@ func (r *recovery) addOtherFailedJobs(lost []string) {
 
 // addUnmanagedGuest adds a guest outside HA whose node is lost. It recommends HA only if that would start the guest on one of
 // the quorate nodes, and would reset no survivor of another failure.
-func (r *recovery) addUnmanagedGuest(g RunningGuest, from string, quorate []string) {
+func (r *recovery) addUnmanagedGuest(g Running, from string, quorate []string) {
 	var reasons []string
 	var remedies []howto.Remedy
 	isSafe := canAffordHA(r.v)
@@ -380,7 +380,7 @@ func canAffordHA(v *view.View) bool {
 }
 
 // whatKeepsDownOnAll returns why a guest can start on none of the nodes that were read, or "".
-func (s *Site) whatKeepsDownOnAll(g RunningGuest, nodes []string) (reason string, remedy howto.Remedy) {
+func (s *Site) whatKeepsDownOnAll(g Running, nodes []string) (reason string, remedy howto.Remedy) {
 	for _, name := range slices.Backward(nodes) {
 		if s.Inventory[name] == nil {
 			continue

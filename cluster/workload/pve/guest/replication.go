@@ -177,7 +177,7 @@ func (s *Site) whatEndsReplication(id, name string) string {
 
 // whatReplicationForbids returns why a running guest does not migrate to a node, or "" (QemuMigrate.pm, prepare).
 // HA forces its migrations, so checkReplicasOfHA judges those.
-func (s *Site) whatReplicationForbids(g RunningGuest, name string, isHA bool) string {
+func (s *Site) whatReplicationForbids(g Running, name string, isHA bool) string {
 	job, _ := s.findJob(g.ID, name)
 	switch reason := s.whatAwaitsUndrain(g.ID, name); {
 	case reason != "":

@@ -132,7 +132,7 @@ func (s *Site) readHAConfig(p *node.PVE) haConfig {
 	}
 	enabled := slices.DeleteFunc(pveconf.SectionsOf(p.Files[pveconf.HARulesFile]), func(e pveconf.Entry) bool { return pveconf.IsTrue(e.Text("disable")) })
 	for _, e := range enabled {
-		guests := pveconf.SplitNodeList(e.Text("resources"))
+		guests := pveconf.SplitList(e.Text("resources"))
 		if len(guests) == 0 {
 			guests = []string{""}
 		}
@@ -169,7 +169,7 @@ func (s *Site) chooseHAAnswer() (answer haAnswer) {
 // parsePriorities reads a list such as "n1:2,n2".
 func parsePriorities(list string) map[string]int {
 	priorities := map[string]int{}
-	for _, item := range pveconf.SplitNodeList(list) {
+	for _, item := range pveconf.SplitList(list) {
 		name, priority, _ := strings.Cut(item, ":")
 		priorities[name], _ = strconv.Atoi(priority)
 	}

@@ -12,10 +12,10 @@ import (
 )
 
 // stoppedAmong returns the guests that do not run, by ID.
-func stoppedAmong(configs map[string]*GuestConfig, running []RunningGuest) []GuestConfig {
-	var stopped []GuestConfig
+func stoppedAmong(configs map[string]*Config, running []Running) []Config {
+	var stopped []Config
 	for _, id := range slices.SortedFunc(maps.Keys(configs), pveconf.CompareGuestIDs) {
-		if !slices.ContainsFunc(running, func(g RunningGuest) bool { return g.ID == id }) {
+		if !slices.ContainsFunc(running, func(g Running) bool { return g.ID == id }) {
 			stopped = append(stopped, *configs[id])
 		}
 	}
@@ -49,7 +49,7 @@ func (p *placement) placeStopped(from string, targets []string) {
 	}
 }
 
-func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []string) (target, reason string) {
+func (p *placement) chooseOfflineTarget(g Running, from string, targets []string) (target, reason string) {
 	switch {
 	case p.HA.FindGuest(g.ID) >= 0:
 		return "", "the guest is managed by HA and can only be moved with ha-manager migrate"
@@ -57,7 +57,7 @@ func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []s
 		return "", "the guest matches --shutdown"
 	case g.Lock != "":
 		return "", "the guest is locked (" + g.Lock + ")"
-	case g.IsTemplate && p.hasLinkedClones(g.GuestConfig, p.hostOf(from)):
+	case g.IsTemplate && p.hasLinkedClones(g.Config, p.hostOf(from)):
 		return "", "linked clones depend on the template's local disks"
 	}
 	offline := *p // it takes no memory, and the plan lists it only if it moves
@@ -79,8 +79,8 @@ func (p *placement) chooseOfflineTarget(g RunningGuest, from string, targets []s
 }
 
 // asOffline returns a stopped guest for the checks of a migration, without the settings that only hinder a live one.
-func asOffline(c GuestConfig, home string) RunningGuest {
-	g := RunningGuest{GuestConfig: c, IsKnown: true}
+func asOffline(c Config, home string) Running {
+	g := Running{Config: c, IsKnown: true}
 	g.node, g.HasClipboard = home, false
 	if g.cpu.isHost() { // it takes whichever processor it starts on
 		g.cpu.kind = ""
@@ -88,7 +88,7 @@ func asOffline(c GuestConfig, home string) RunningGuest {
 	return g
 }
 
-func (s *Site) hasLinkedClones(template GuestConfig, h *Host) bool {
+func (s *Site) hasLinkedClones(template Config, h *Host) bool {
 	for _, base := range s.LocalVolumes(template) {
 		for _, c := range append(h.RunningConfigs(), h.Stopped...) {
 			if slices.ContainsFunc(c.Volumes, func(v pveconf.Volume) bool { return strings.HasPrefix(v.Name, base.Name+"/") }) {

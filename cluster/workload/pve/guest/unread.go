@@ -17,7 +17,7 @@ import (
 var unreadSettings = risk.Settings{Kind: "setting"}
 
 // StartRisks returns why it is not known whether a guest starts on each of some nodes, where no obstacle was found.
-func (s *Site) StartRisks(g RunningGuest, nodes []string) []risk.Risk {
+func (s *Site) StartRisks(g Running, nodes []string) []risk.Risk {
 	d := s.findUnknowns(g, nodes)
 	d.checkColdStart()
 	return d.risks
@@ -26,7 +26,7 @@ func (s *Site) StartRisks(g RunningGuest, nodes []string) []risk.Risk {
 // MigrationRisks returns why it is not known whether the guests of a forecast arrive. Warnings are no reason to stay.
 func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []risk.Risk, warnings problem.Problems) {
 	online := slices.DeleteFunc(s.v.Names(), func(name string) bool {
-		return slices.Contains(stopping, name) || s.HA.Nodes[name] != ha.HANode{State: "online"}
+		return slices.Contains(stopping, name) || s.HA.Nodes[name] != ha.Node{State: "online"}
 	})
 	var changingVendor, noWayBack []string
 	for _, fate := range fates {
@@ -61,15 +61,15 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 }
 
 // migratingGuest returns the guest of a fate that is a migration, whether the guest runs or not.
-func (s *Site) migratingGuest(fate risk.Guest) (g RunningGuest, isMigrating bool) {
+func (s *Site) migratingGuest(fate risk.Guest) (g Running, isMigrating bool) {
 	from := cmp.Or(s.Inventory[fate.From], &Host{})
-	if i := slices.IndexFunc(from.Guests, func(g RunningGuest) bool { return g.ID == fate.ID }); i >= 0 {
+	if i := slices.IndexFunc(from.Guests, func(g Running) bool { return g.ID == fate.ID }); i >= 0 {
 		return from.Guests[i], fate.Effect == risk.Live || fate.Effect == risk.Restarts
 	}
-	if i := slices.IndexFunc(from.Stopped, func(c GuestConfig) bool { return c.ID == fate.ID }); i >= 0 {
+	if i := slices.IndexFunc(from.Stopped, func(c Config) bool { return c.ID == fate.ID }); i >= 0 {
 		return asOffline(from.Stopped[i], fate.From), fate.Effect == risk.Offline
 	}
-	return RunningGuest{}, false
+	return Running{}, false
 }
 
 func appendNewRisks(risks, more []risk.Risk) []risk.Risk {
@@ -84,20 +84,20 @@ func appendNewRisks(risks, more []risk.Risk) []risk.Risk {
 // guestUnknowns collects what is not known about the move of one guest.
 type guestUnknowns struct {
 	site    *Site
-	guest   RunningGuest
+	guest   Running
 	from    *Host
 	targets []string
 	risks   []risk.Risk
 }
 
 // findUnknowns checks what matters for both a live migration and a start.
-func (s *Site) findUnknowns(g RunningGuest, targets []string) *guestUnknowns {
+func (s *Site) findUnknowns(g Running, targets []string) *guestUnknowns {
 	d := &guestUnknowns{site: s, guest: g, from: cmp.Or(s.Inventory[g.node], &Host{}), targets: targets}
 	d.risks = unreadSettings.Unread("datacenter.cfg", findUnreadOf(s.datacenter)...)
 	if !g.IsKnown {
 		d.add(howto.Step("Check that /etc/pve is accessible on "+g.node), "cannot read the configuration of %s", g.ID)
 	}
-	d.checkSettings(g.GuestConfig)
+	d.checkSettings(g.Config)
 	for _, v := range g.Volumes {
 		if v.Storage != "" {
 			d.checkStorage(v)
@@ -121,7 +121,7 @@ func (d *guestUnknowns) targetsWhere(isMatch func(*Host) bool) (names []string) 
 	return names
 }
 
-func (d *guestUnknowns) checkSettings(c GuestConfig) {
+func (d *guestUnknowns) checkSettings(c Config) {
 	unread := unreadSettings.Unread(c.ID, c.unread...)
 	for i, r := range unread {
 		unread[i].Remedy = howto.Step(fmt.Sprintf("Check that the other nodes provide everything that %s requires", r.Subject))
@@ -182,7 +182,7 @@ func (d *guestUnknowns) checkColdStart() {
 	for _, v := range g.Snippets {
 		d.checkStorage(v)
 		if !d.site.storages[v.Storage].isShared {
-			d.checkSettings(GuestConfig{ID: g.ID, unread: []string{"cicustom"}})
+			d.checkSettings(Config{ID: g.ID, unread: []string{"cicustom"}})
 		}
 	}
 	if i := slices.IndexFunc(g.Devices, Device.isContainerDevice); i >= 0 {
@@ -199,7 +199,7 @@ func (d *guestUnknowns) checkColdStart() {
 	}
 	for _, name := range d.targets {
 		missing := d.site.WhatIsMissing(*g.pending, name)
-		if missing != "" && d.site.WhatIsMissing(g.GuestConfig, name) == "" {
+		if missing != "" && d.site.WhatIsMissing(g.Config, name) == "" {
 			d.add(howto.Say(remedy), "a pending change may prevent %s from starting: %s", g.ID, missing)
 		}
 	}

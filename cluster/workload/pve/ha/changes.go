@@ -8,8 +8,8 @@ import (
 
 // AddChanges adds what HA has done between two looks at a cluster, in the terms of a forecast.
 func AddChanges(e *risk.Effects, before, now *view.View) {
-	ha := ReadHA(now)
-	for _, was := range ReadHA(before).Started() {
+	ha := Read(now)
+	for _, was := range Read(before).Started() {
 		switch i := ha.FindGuest(was.ID); {
 		case i < 0 || ha.Guests[i].State != "started":
 			e.AddStop(was.ID, "", howto.None)

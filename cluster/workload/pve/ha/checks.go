@@ -21,8 +21,8 @@ const (
 	lrmDisarm      = "disarm"
 )
 
-// CheckHAWatchdog refuses an action that would make HA's watchdog reset the node.
-func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
+// CheckWatchdog refuses an action that would make HA's watchdog reset the node.
+func CheckWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 	remedy := howto.Join(
 		howto.Step("Move all HA resources off the node (see ha-manager status)"),
 		howto.Or("Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards"))
@@ -33,15 +33,15 @@ func CheckHAWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 	}
 }
 
-// CheckHAStop refuses to stop corosync if HA cannot be stopped before, as op_quiet in
+// CheckStop refuses to stop corosync if HA cannot be stopped before, as op_quiet in
 // script/ha.sh does. pve-ha-lrm exits only when all its guests are frozen or have moved away.
-func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
+func CheckStop(v *view.View, ps *problem.Problems, n *view.Node) {
 	f, p := n.Facts, n.Facts.PVE
 	if p == nil {
-		CheckHAWatchdog(ps, f, n.Name)
+		CheckWatchdog(ps, f, n.Name)
 		return
 	}
-	ha := HAOf(p)
+	ha := StateOf(p)
 	if !checkLRMCanStop(ps, n, ha) {
 		return
 	}
@@ -64,7 +64,7 @@ func CheckHAStop(v *view.View, ps *problem.Problems, n *view.Node) {
 
 // checkLRMCanStop refuses a node whose pve-ha-lrm would not exit, even with quorum and a master. It
 // returns true if pve-ha-lrm has to stop, and can.
-func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha HAState) bool {
+func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha State) bool {
 	f, p := n.Facts, n.Facts.PVE
 	switch pinned := ha.Pinned(n.Name); {
 	case f.Units[LrmUnit].Stopping():
@@ -118,11 +118,11 @@ func howToEndMaintenance(on *view.Node, name string) howto.Command {
 	return view.CommandOnNode(on, ssh.Quote("ha-manager", "crm-command", "node-maintenance", "disable", name))
 }
 
-// CheckHAJoin refuses new nodes on which HA is in use and cannot stop. It warns a new cluster of HA that is off.
-func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
+// CheckJoin refuses new nodes on which HA is in use and cannot stop. It warns a new cluster of HA that is off.
+func CheckJoin(ps *problem.Problems, j *view.Joining) {
 	for _, name := range nodesWithHA(j) {
 		n := j.All.Node(name)
-		if checkLRMCanStop(ps, n, HAOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
+		if checkLRMCanStop(ps, n, StateOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
 			ps.Add(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", howto.Shell("systemctl start pve-ha-crm")),
 				"pve-ha-lrm cannot release the watchdog unless pve-ha-crm is running to freeze the guests")
 		}
@@ -135,7 +135,7 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 			ps.Warn(problem.CodeHAOff, f.Node,
 				howto.Join(
 					howto.Step("Make sure that /etc/pve/ha/resources.cfg does not list any guests from a previous cluster"),
-					howto.Step("Then enable HA on the node", howto.Shell(EnableHA))),
+					howto.Step("Then enable HA on the node", howto.Shell(EnableCommand))),
 				"HA is disabled (usually because the node has left a cluster) and will remain disabled")
 		}
 	}
@@ -143,8 +143,8 @@ func CheckHAJoin(ps *problem.Problems, j *view.Joining) {
 
 // Parts of remedies.
 const (
-	EnableHA    = "systemctl enable --now pve-ha-crm pve-ha-lrm"
-	SeeHAStatus = "See ha-manager status for details."
+	EnableCommand = "systemctl enable --now pve-ha-crm pve-ha-lrm"
+	SeeStatus     = "See ha-manager status for details."
 )
 
 // HowToArmFirst is the remedy for a change that needs HA to be armed.
@@ -156,11 +156,11 @@ func howToCheckHA(on *view.Node) howto.Remedy {
 	return howto.Step("Check the HA status", view.CommandOnNode(on, "ha-manager status"))
 }
 
-// CheckNoHAGuests refuses to remove a node that has guests of HA, or is about to get one. No other
+// CheckNoGuests refuses to remove a node that has guests of HA, or is about to get one. No other
 // node would take them over, and on the removed node they would continue to run, even if pve-ha-lrm
 // was stopped there. Guests that are moving away are waited for. If /etc/pve of the node may be
 // out of date, another node is asked if possible.
-func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
+func CheckNoGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 	p := n.Facts.PVE
 	if p == nil {
 		return
@@ -176,7 +176,7 @@ func CheckNoHAGuests(ps *problem.Problems, v *view.View, n *view.Node) {
 			"cannot read /etc/pve to check whether the node has HA guests")
 		return
 	}
-	ha := HAOf(p)
+	ha := StateOf(p)
 	for _, g := range ha.Moving(n.Name) {
 		if g.Target == n.Name {
 			ps.Add(problem.CodeFence, n.Name,
@@ -227,15 +227,15 @@ func RequestedState(p *node.PVE, id string) string {
 	return "started"
 }
 
-// WarnOfHAStop warns that HA leaves the guests of stopped nodes alone.
-func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
+// WarnOfStop warns that HA leaves the guests of stopped nodes alone.
+func WarnOfStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := howto.Tool(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
 		ps.Warn(problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
 			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
 	}
-	on := HAContact(v)
-	if on == nil || ReadHA(v).Disarm != "ignore" {
+	on := Contact(v)
+	if on == nil || Read(v).Disarm != "ignore" {
 		return
 	}
 	p := on.Facts.PVE
@@ -252,14 +252,14 @@ func WarnOfHAStop(ps *problem.Problems, v *view.View, nodes []string) {
 }
 
 // CheckDrain refuses a node whose HA guests maintenance mode would not move. stopped are all nodes that go down with it.
-func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string) {
+func CheckDrain(ps *problem.Problems, ha State, name string, stopped []string) {
 	canTakeOver := func(other string) bool {
-		return !slices.Contains(stopped, other) && ha.Nodes[other] == HANode{State: "online"}
+		return !slices.Contains(stopped, other) && ha.Nodes[other] == Node{State: "online"}
 	}
 	isAlone := ha.Nodes[name].State != "" && !slices.ContainsFunc(slices.Collect(maps.Keys(ha.Nodes)), canTakeOver)
 	switch pinned, active := GuestIDs(ha.Pinned(name)), GuestIDs(ha.activeOn(name)); {
 	case ha.Err != nil:
-		ps.Add(problem.CodeHAGuest, name, howto.Say(SeeHAStatus), "cannot determine the HA status: %v", ha.Err)
+		ps.Add(problem.CodeHAGuest, name, howto.Say(SeeStatus), "cannot determine the HA status: %v", ha.Err)
 	case ha.Disarm != "" && len(ha.Guests) > 0:
 		ps.Add(problem.CodeHADisarmed, name, HowToArmFirst(),
 			"HA is disarmed and will not migrate any guests")
@@ -275,7 +275,7 @@ func CheckDrain(ps *problem.Problems, ha HAState, name string, stopped []string)
 
 // WarnOfStoppedSince warns of those of the HA guests that an admin has stopped. CheckRunsAsBefore accepts them.
 func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
-	on := HAContact(v)
+	on := Contact(v)
 	for _, id := range guests {
 		if on != nil && slices.Contains([]string{"stopped", "disabled"}, RequestedState(on.Facts.PVE, id)) {
 			ps.Warn(problem.CodeHAGuest, "",
@@ -287,7 +287,7 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
 
 // CheckRunsAsBefore finds those of the HA guests that are down although they are to run.
 func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
-	ha, on := ReadHA(v), HAContact(v)
+	ha, on := Read(v), Contact(v)
 	if len(guests) == 0 || on == nil {
 		return
 	}

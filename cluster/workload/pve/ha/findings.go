@@ -14,8 +14,8 @@ import (
 	"clusterctl/ssh"
 )
 
-// HAResets warns that HA's watchdog is about to reset a node that is without quorum.
-func HAResets(ps *problem.Problems, f *node.Facts, name string) {
+// Resets warns that HA's watchdog is about to reset a node that is without quorum.
+func Resets(ps *problem.Problems, f *node.Facts, name string) {
 	runs := func(unit string) bool { return f.Units[unit].Running() || f.Units[unit].Stopping() }
 	if p := f.PVE; p == nil || !p.Watchdog || f.SeenState().Quorate || !runs(LrmUnit) && !runs(CrmUnit) {
 		return
@@ -26,10 +26,10 @@ func HAResets(ps *problem.Problems, f *node.Facts, name string) {
 		"the HA watchdog is armed and will reset the node and all its guests after one minute without quorum")
 }
 
-// IsHAOff reports whether HA is stopped on a node, although it starts at boot on
+// IsOff reports whether HA is stopped on a node, although it starts at boot on
 // that node or another one. On a node that left and returned, it may not start
 // at boot.
-func IsHAOff(v *view.View, f *node.Facts) bool {
+func IsOff(v *view.View, f *node.Facts) bool {
 	off := func(unit string) bool {
 		u := f.Units[unit]
 		return u.Loaded && !u.Running() && !u.Stopping() && startsAtBoot(v, unit)
@@ -37,10 +37,10 @@ func IsHAOff(v *view.View, f *node.Facts) bool {
 	return f.PVE != nil && (off(LrmUnit) || off(CrmUnit))
 }
 
-// DiagnoseHA finds what keeps HA from watching over its guests. It leaves out what an operation
+// Diagnose finds what keeps HA from watching over its guests. It leaves out what an operation
 // of clusterctl does to HA while it runs.
-func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
-	on := HAContact(v)
+func Diagnose(ps *problem.Problems, v *view.View, ha State) {
+	on := Contact(v)
 	if on == nil {
 		return
 	}
@@ -73,8 +73,8 @@ func DiagnoseHA(ps *problem.Problems, v *view.View, ha HAState) {
 	}
 }
 
-// HAContact returns a node on which ha-manager can be run, or nil if this is not Proxmox VE.
-func HAContact(v *view.View) *view.Node {
+// Contact returns a node on which ha-manager can be run, or nil if this is not Proxmox VE.
+func Contact(v *view.View) *view.Node {
 	var found *view.Node
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
@@ -89,13 +89,13 @@ func HAContact(v *view.View) *view.Node {
 }
 
 // diagnoseLRM finds a pve-ha-lrm that does not exit, or that is disabled on all nodes although HA has guests.
-func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha HAState) {
+func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha State) {
 	switch lrm := n.Facts.Units[LrmUnit]; {
 	case lrm.Stopping():
 		*ps = append(*ps, stuckLRM(problem.Warning, problem.CodeHAGuest, n, ha))
 	case lrm.Loaded && !lrm.Running() && !startsAtBoot(v, LrmUnit):
 		if ids := RequestedOn(n.Facts.PVE, n.Name); len(ids) > 0 {
-			ps.Warn(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, EnableHA)),
+			ps.Warn(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, EnableCommand)),
 				"HA is disabled and is not protecting %s", problem.AndList(ids))
 		}
 	}
@@ -103,7 +103,7 @@ func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha HAState) {
 
 // stuckLRM says why pve-ha-lrm of a node has not exited yet. It begins no migration while it stops,
 // and the master freezes no guest that is to migrate.
-func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha HAState) problem.Problem {
+func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha State) problem.Problem {
 	message := "pve-ha-lrm is still stopping"
 	remedy := howto.Step("Wait for pve-ha-lrm to stop. To check its progress, run", view.CommandOnNode(n, "ha-manager status"))
 	if active := ha.activeOn(n.Name); len(active) > 0 {
@@ -136,11 +136,11 @@ func howToAdopt(g Guest, on *view.Node) howto.Remedy {
 	return howto.If("Once you are certain that the guest is no longer running on "+g.Node+", recover it", view.CommandOnNode(on, commands))
 }
 
-// FindHAPauses returns where an admin has paused HA: nodes in maintenance mode, and guests that stay frozen.
+// FindPauses returns where an admin has paused HA: nodes in maintenance mode, and guests that stay frozen.
 // status shows both, but does not count them as problems.
-func FindHAPauses(v *view.View) problem.Problems {
+func FindPauses(v *view.View) problem.Problems {
 	var ps problem.Problems
-	ha, on := ReadHA(v), HAContact(v)
+	ha, on := Read(v), Contact(v)
 	if on == nil || on.Facts.Holder != nil {
 		return nil
 	}
@@ -164,7 +164,7 @@ func FindHAPauses(v *view.View) problem.Problems {
 }
 
 // DescribeDrain says how far the guests of a node in maintenance mode have moved away.
-func (ha HAState) DescribeDrain(name string) string {
+func (ha State) DescribeDrain(name string) string {
 	switch pinned := ha.Pinned(name); {
 	case ha.IsDrained(name):
 		return "drained"

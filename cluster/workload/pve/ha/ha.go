@@ -37,7 +37,7 @@ func StopAgainOps(v *view.View, nodes []string) []node.Op {
 func NodesThatMayArm(v *view.View, nodes []string) []string {
 	isArmed := func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
 	nodes = nodesRunning(v, nodes, LrmUnit, CrmUnit)
-	if len(nodes) == 0 || !slices.ContainsFunc(v.ReachedFacts(), isArmed) && !ReadHA(v).MayHaveGuests() {
+	if len(nodes) == 0 || !slices.ContainsFunc(v.ReachedFacts(), isArmed) && !Read(v).MayHaveGuests() {
 		return nil
 	}
 	return nodes
@@ -51,9 +51,9 @@ func WatchdogCheckOps(v *view.View) []node.Op {
 	return []node.Op{op.CheckWatchdogReleased()}
 }
 
-// StartHAWhereOff starts HA where it is off.
-func StartHAWhereOff(v *view.View, nodes []string) []node.Step {
-	nodes = lists.Filter(nodes, func(name string) bool { return IsHAOff(v, v.Node(name).Facts) })
+// StartWhereOff starts HA where it is off.
+func StartWhereOff(v *view.View, nodes []string) []node.Step {
+	nodes = lists.Filter(nodes, func(name string) bool { return IsOff(v, v.Node(name).Facts) })
 	if len(nodes) == 0 {
 		return nil
 	}
@@ -84,9 +84,9 @@ func nodesWithHA(j *view.Joining) []string {
 	return names
 }
 
-// NodesToStopHAOn returns the new nodes on which HA has to stop. If it is in use on one, that is all of them:
+// NodesToStopOn returns the new nodes on which HA has to stop. If it is in use on one, that is all of them:
 // an idle pve-ha-crm may become master as soon as its node has joined, and take the watchdog.
-func NodesToStopHAOn(j *view.Joining) []string {
+func NodesToStopOn(j *view.Joining) []string {
 	if len(nodesWithHA(j)) == 0 {
 		return nil
 	}
@@ -97,19 +97,19 @@ func NodesToStopHAOn(j *view.Joining) []string {
 	return names
 }
 
-// StopHABeforeJoin stops HA on the new nodes, if it is in use on one of them. DissolveSteps may have done that.
-func StopHABeforeJoin(j *view.Joining) []node.Step {
+// StopBeforeJoin stops HA on the new nodes, if it is in use on one of them. DissolveSteps may have done that.
+func StopBeforeJoin(j *view.Joining) []node.Step {
 	if len(MachinesToDissolve(j)) > 0 {
 		return nil
 	}
-	return StopHA(j.All, NodesToStopHAOn(j), nil)
+	return Stop(j.All, NodesToStopOn(j), nil)
 }
 
-// StartHAAfterJoin starts HA on the new nodes, as it runs on the members. A rollback stops it only where there is no
+// StartAfterJoin starts HA on the new nodes, as it runs on the members. A rollback stops it only where there is no
 // guest: once HA is stopped, a guest cannot move away.
-func StartHAAfterJoin(j *view.Joining) []node.Step {
-	nodes := nodesRunning(j.All, NodesToStopHAOn(j), LrmUnit, CrmUnit)
-	return append(RestartHA(j.All, nodes, stillVacantOps(j, nodes)...), enableHALikeMembers(j)...)
+func StartAfterJoin(j *view.Joining) []node.Step {
+	nodes := nodesRunning(j.All, NodesToStopOn(j), LrmUnit, CrmUnit)
+	return append(Restart(j.All, nodes, stillVacantOps(j, nodes)...), enableHALikeMembers(j)...)
 }
 
 // StopFirstOps returns the operations with which each act of a rollback begins on new nodes. The act may be
@@ -144,14 +144,14 @@ func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
 	if j.Members == nil || !j.Members.IsPVE() {
 		return nil
 	}
-	own := GuestIDs(GuestsWhere(ReadHA(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
+	own := GuestIDs(GuestsWhere(Read(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
 	return []node.Op{op.CheckNoHAGuests(own)}
 }
 
-// StopHAInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopHABeforeJoin.
-func StopHAInUseOps(j *view.Joining, nodes []string) []node.Op {
+// StopIfInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopBeforeJoin.
+func StopIfInUseOps(j *view.Joining, nodes []string) []node.Op {
 	var ops []node.Op
-	for _, name := range NodesToStopHAOn(j) {
+	for _, name := range NodesToStopOn(j) {
 		for _, o := range stopHAOps() {
 			if slices.Contains(nodes, name) {
 				ops = append(ops, o.On(name))
@@ -215,14 +215,14 @@ func nodesRunning(v *view.View, nodes []string, units ...string) []string {
 
 // mustKeepLRM reports whether pve-ha-lrm of a node would never exit, because HA ignores its guests.
 func mustKeepLRM(p *node.PVE, name string) bool {
-	ha := HAOf(p)
+	ha := StateOf(p)
 	return ha.IgnoresGuestsOf(name) && !ha.IsChanging
 }
 
-// StopHA stops HA on nodes, which releases their watchdogs. It first waits for guests that move from or to the nodes.
+// Stop stops HA on nodes, which releases their watchdogs. It first waits for guests that move from or to the nodes.
 // It leaves pve-ha-lrm alone where HA is disarmed and it cannot stop. A rollback starts HA again, except on the
 // nodes in stayOff: its units would start corosync too.
-func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
+func Stop(v *view.View, nodes, stayOff []string) []node.Step {
 	lrms, crms := nodesRunning(v, nodes, LrmUnit), nodesRunning(v, nodes, CrmUnit)
 	undo := func(unit string, nodes []string) []node.Act {
 		if nodes = lists.Without(nodes, stayOff); len(nodes) == 0 {
@@ -235,7 +235,7 @@ func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
 	phase := fmt.Sprintf("stop HA on %s (guests keep running, and no node is fenced)",
 		problem.AndList(nodesRunning(v, nodes, LrmUnit, CrmUnit)))
 	if len(lrms) > 0 {
-		if what := describeHAWait(HAOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
+		if what := describeHAWait(StateOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
 			steps = append(steps, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
 		}
 		steps = append(steps, node.Step{
@@ -257,8 +257,8 @@ func StopHA(v *view.View, nodes, stayOff []string) []node.Step {
 	return steps
 }
 
-// RestartHA starts HA again where StopHA has stopped it. Its undo begins with the operations in check.
-func RestartHA(v *view.View, nodes []string, check ...node.Op) []node.Step {
+// Restart starts HA again where Stop has stopped it. Its undo begins with the operations in check.
+func Restart(v *view.View, nodes []string, check ...node.Op) []node.Step {
 	if nodes = nodesRunning(v, nodes, LrmUnit, CrmUnit); len(nodes) == 0 {
 		return nil
 	}
@@ -270,7 +270,7 @@ func RestartHA(v *view.View, nodes []string, check ...node.Op) []node.Step {
 }
 
 // describeHAWait says what op.AwaitHASettled will wait for on nodes, or "" if HA is at rest there.
-func describeHAWait(ha HAState, nodes []string) string {
+func describeHAWait(ha State, nodes []string) string {
 	var moves []string
 	for _, g := range ha.Guests {
 		switch {
@@ -299,11 +299,11 @@ func VacancyCheckOps(v *view.View, nodes []string) []node.Op {
 	if !v.IsPVE() {
 		return nil
 	}
-	ha := ReadHA(v)
+	ha := Read(v)
 	staying := GuestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) && !ha.isLeaving(g) })
 	for _, name := range nodes {
 		if p := v.Node(name).Facts.PVE; p != nil && !p.Writable { // its copy may list guests that have left long ago
-			staying = append(staying, GuestsWhere(HAOf(p).Guests, func(g Guest) bool { return g.Involves(name) })...)
+			staying = append(staying, GuestsWhere(StateOf(p).Guests, func(g Guest) bool { return g.Involves(name) })...)
 		}
 	}
 	return []node.Op{vacantExcept(staying)}

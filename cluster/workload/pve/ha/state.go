@@ -17,23 +17,23 @@ import (
 // maxHAFile is the most bytes that parseHA reads of a file. pmxcfs stores no larger one.
 const maxHAFile = 1 << 20
 
-// HAState is what the HA manager of Proxmox VE does, and what it was asked to do next. The zero
+// State is what the HA manager of Proxmox VE does, and what it was asked to do next. The zero
 // value is an HA that was never used.
-type HAState struct {
-	Master string            // the node that was master last
-	Disarm string            // freeze or ignore once HA is disarmed, or about to be; "": it is armed
-	Nodes  map[string]HANode // by name
-	Guests []Guest           // those that HA manages, sorted by ID
+type State struct {
+	Master string          // the node that was master last
+	Disarm string          // freeze or ignore once HA is disarmed, or about to be; "": it is armed
+	Nodes  map[string]Node // by name
+	Guests []Guest         // those that HA manages, sorted by ID
 
 	IsChanging bool  // commands are queued, or HA is still being disarmed
 	Err        error // why manager_status cannot be read
 }
 
 // MayHaveGuests reports whether HA manages guests, or its state is not known.
-func (ha HAState) MayHaveGuests() bool { return len(ha.Guests) > 0 || ha.Err != nil }
+func (ha State) MayHaveGuests() bool { return len(ha.Guests) > 0 || ha.Err != nil }
 
-// HANode is a node as the HA master sees it.
-type HANode struct {
+// Node is a node as the HA master sees it.
+type Node struct {
 	State            string // online, maintenance, unknown, fence or gone
 	WantsMaintenance bool   // maintenance mode was asked for. It may not have begun yet
 }
@@ -60,26 +60,26 @@ func (g Guest) IsActive() bool {
 // Involves reports whether the guest is on a node, or moves to it.
 func (g Guest) Involves(name string) bool { return g.Node == name || g.Target == name }
 
-// ReadHA returns the state of HA. It asks a node with quorum if there is one, because /etc/pve
+// Read returns the state of HA. It asks a node with quorum if there is one, because /etc/pve
 // of the others may be out of date.
-func ReadHA(v *view.View) HAState {
+func Read(v *view.View) State {
 	var found *node.PVE
 	for _, f := range v.ReachedFacts() {
 		switch p := f.PVE; {
 		case p == nil || !p.Mounted || p.Homes == nil:
 		case p.Writable && len(p.Peers) > 0:
-			return HAOf(p)
+			return StateOf(p)
 		case found == nil:
 			found = p
 		}
 	}
-	return HAOf(found)
+	return StateOf(found)
 }
 
-// HAOf returns the state of HA as one node has it. p may be nil.
-func HAOf(p *node.PVE) HAState {
+// StateOf returns the state of HA as one node has it. p may be nil.
+func StateOf(p *node.PVE) State {
 	if p == nil {
-		return HAState{}
+		return State{}
 	}
 	ha, err := parseHA(p.Files[pveconf.ManagerStatusFile], p.Files[pveconf.CrmCommandsFile])
 	ha.Err = err
@@ -87,24 +87,24 @@ func HAOf(p *node.PVE) HAState {
 }
 
 // parseHA reads manager_status and crm_commands. Either may be empty.
-func parseHA(status, commands string) (HAState, error) {
+func parseHA(status, commands string) (State, error) {
 	if max(len(status), len(commands)) > maxHAFile {
-		return HAState{}, fmt.Errorf("cannot read /etc/pve/ha: a file is larger than %d bytes", maxHAFile)
+		return State{}, fmt.Errorf("cannot read /etc/pve/ha: a file is larger than %d bytes", maxHAFile)
 	}
 	var raw pveha.ManagerStatus
 	if strings.TrimSpace(status) != "" {
 		if err := json.Unmarshal([]byte(status), &raw); err != nil {
-			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: %w", pveconf.ManagerStatusFile, err)
+			return State{}, fmt.Errorf("failed to parse /etc/pve/%s: %w", pveconf.ManagerStatusFile, err)
 		}
 	}
-	ha := HAState{Master: raw.Master, Disarm: raw.Disarm.Mode, Nodes: map[string]HANode{}}
+	ha := State{Master: raw.Master, Disarm: raw.Disarm.Mode, Nodes: map[string]Node{}}
 	ha.IsChanging = raw.Disarm.State == "disarming"
 	for name, state := range raw.Nodes {
-		ha.Nodes[name] = HANode{State: state, WantsMaintenance: raw.Requests[name].Maintenance == "1"}
+		ha.Nodes[name] = Node{State: state, WantsMaintenance: raw.Requests[name].Maintenance == "1"}
 	}
 	for _, id := range slices.Sorted(maps.Keys(raw.Services)) {
 		if !pveconf.GuestID.MatchString(id) {
-			return HAState{}, fmt.Errorf("failed to parse /etc/pve/%s: invalid guest ID %q", pveconf.ManagerStatusFile, id)
+			return State{}, fmt.Errorf("failed to parse /etc/pve/%s: invalid guest ID %q", pveconf.ManagerStatusFile, id)
 		}
 		s := raw.Services[id]
 		ha.Guests = append(ha.Guests, Guest{
@@ -122,16 +122,16 @@ func parseHA(status, commands string) (HAState, error) {
 }
 
 // applyCommand notes what the master will make of a queued command (Manager.pm, update_crm_commands).
-func (ha *HAState) applyCommand(words []string) {
+func (ha *State) applyCommand(words []string) {
 	switch verb := words[0]; {
 	case (verb == "migrate" || verb == "relocate") && len(words) == 3:
 		if i := ha.FindGuest(words[1]); i >= 0 && ha.Guests[i].Node != words[2] && !ha.Guests[i].IsFrozen() {
 			ha.Guests[i].Target = words[2]
 		}
 	case verb == "enable-node-maintenance" && len(words) == 2 && ha.Disarm == "":
-		ha.Nodes[words[1]] = HANode{State: ha.Nodes[words[1]].State, WantsMaintenance: true}
+		ha.Nodes[words[1]] = Node{State: ha.Nodes[words[1]].State, WantsMaintenance: true}
 	case verb == "disable-node-maintenance" && len(words) == 2:
-		ha.Nodes[words[1]] = HANode{State: ha.Nodes[words[1]].State}
+		ha.Nodes[words[1]] = Node{State: ha.Nodes[words[1]].State}
 	case verb == "disarm-ha" && len(words) == 2 && ha.Disarm == "":
 		ha.Disarm = words[1]
 	case verb == "arm-ha":
@@ -140,7 +140,7 @@ func (ha *HAState) applyCommand(words []string) {
 }
 
 // FindGuest returns the index of a guest in Guests, or -1.
-func (ha HAState) FindGuest(id string) int {
+func (ha State) FindGuest(id string) int {
 	i, found := slices.BinarySearchFunc(ha.Guests, id, func(g Guest, id string) int { return strings.Compare(g.ID, id) })
 	if !found {
 		return -1
@@ -163,67 +163,67 @@ func GuestIDs(guests []Guest) []string {
 }
 
 // GuestsOn returns the HA guests of a node.
-func (ha HAState) GuestsOn(name string) []Guest {
+func (ha State) GuestsOn(name string) []Guest {
 	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.Node == name })
 }
 
 // Unmanaged returns those of the guests that are outside HA. Maintenance mode does not move them.
-func (ha HAState) Unmanaged(ids []string) []string {
+func (ha State) Unmanaged(ids []string) []string {
 	return lists.Filter(ids, func(id string) bool { return ha.FindGuest(id) < 0 })
 }
 
 // Started returns the guests that HA keeps running.
-func (ha HAState) Started() []Guest {
+func (ha State) Started() []Guest {
 	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.State == "started" })
 }
 
 // Moving returns the guests that move from or to these nodes, or are queued to. Without nodes, it
 // returns all that move.
-func (ha HAState) Moving(nodes ...string) []Guest {
+func (ha State) Moving(nodes ...string) []Guest {
 	return GuestsWhere(ha.Guests, func(g Guest) bool {
 		return g.Target != "" && (len(nodes) == 0 || slices.ContainsFunc(nodes, g.Involves))
 	})
 }
 
 // IsInMaintenance reports whether a node is in maintenance mode, or about to enter it.
-func (ha HAState) IsInMaintenance(name string) bool {
+func (ha State) IsInMaintenance(name string) bool {
 	return ha.Nodes[name].WantsMaintenance || ha.Nodes[name].State == "maintenance"
 }
 
 // IsDrained reports whether a node is in maintenance mode, stays in it, and has no HA guest left
 // that may run. HA does not move stopped guests.
-func (ha HAState) IsDrained(name string) bool {
+func (ha State) IsDrained(name string) bool {
 	mayRun := func(g Guest) bool { return g.Involves(name) && (g.State != "stopped" || g.Target != "") }
-	return ha.Nodes[name] == HANode{State: "maintenance", WantsMaintenance: true} && !slices.ContainsFunc(ha.Guests, mayRun)
+	return ha.Nodes[name] == Node{State: "maintenance", WantsMaintenance: true} && !slices.ContainsFunc(ha.Guests, mayRun)
 }
 
 // Pinned returns the guests that stay on a node in maintenance mode, because HA has found no other
 // node for them.
-func (ha HAState) Pinned(name string) []Guest {
+func (ha State) Pinned(name string) []Guest {
 	return GuestsWhere(ha.GuestsOn(name), func(g Guest) bool {
 		return ha.Nodes[name].WantsMaintenance && g.State == "started" && g.Target == "" && g.MaintenanceNode == name
 	})
 }
 
 // activeOn returns the guests for which pve-ha-lrm of a node waits before it exits.
-func (ha HAState) activeOn(name string) []Guest {
+func (ha State) activeOn(name string) []Guest {
 	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.Involves(name) && g.IsActive() })
 }
 
 // IgnoresGuestsOf reports whether HA is disarmed, and has not frozen the guests of a node. If
 // pve-ha-lrm is told to stop there, it takes the watchdog, and waits for a freeze that never comes.
-func (ha HAState) IgnoresGuestsOf(name string) bool {
+func (ha State) IgnoresGuestsOf(name string) bool {
 	return ha.Disarm == "ignore" && len(ha.activeOn(name)) > 0
 }
 
 // isLeaving reports whether HA is moving a guest away from its node, or is about to.
-func (ha HAState) isLeaving(g Guest) bool {
+func (ha State) isLeaving(g Guest) bool {
 	isDue := ha.Nodes[g.Node].WantsMaintenance && ha.Disarm == "" && g.State == "started" && g.MaintenanceNode != g.Node
 	return g.Target != "" || isDue
 }
 
 // Guest returns the zero value for a guest outside HA.
-func (ha HAState) Guest(id string) Guest {
+func (ha State) Guest(id string) Guest {
 	if i := ha.FindGuest(id); i >= 0 {
 		return ha.Guests[i]
 	}

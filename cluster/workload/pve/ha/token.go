@@ -51,7 +51,7 @@ func CheckFirstToken(ps *problem.Problems, conf *corosyncconf.File, facts []*nod
 
 // DiagnoseToken finds a cluster in which the loss of one node could make HA reset the others.
 func DiagnoseToken(ps *problem.Problems, v *view.View) {
-	if t := view.TimeoutsOf(v.Conf, v.Release()); outlastsWatchdog(t) && slices.ContainsFunc(v.ReachedFacts(), UsesHA) {
+	if t := view.TimeoutsOf(v.Conf, v.Release()); outlastsWatchdog(t) && slices.ContainsFunc(v.ReachedFacts(), IsInUse) {
 		ps.Warn(problem.CodeHATimeout, "", howto.Step("Shorten the timeouts", shorten(t).asCommands()...),
 			"corosync's token and consensus timeouts add up to %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))
@@ -60,15 +60,15 @@ func DiagnoseToken(ps *problem.Problems, v *view.View) {
 
 func outlastsWatchdog(t view.Timeouts) bool { return t.Nodes > 1 && t.Failover() > longestFailover }
 
-// UsesHA reports whether HA holds a node's watchdog, or will do so as soon as it is started or armed again. If /etc/pve
+// IsInUse reports whether HA holds a node's watchdog, or will do so as soon as it is started or armed again. If /etc/pve
 // cannot be read, it may.
-func UsesHA(f *node.Facts) bool {
+func IsInUse(f *node.Facts) bool {
 	p := f.PVE
 	return p != nil && (p.Watchdog || !p.Mounted || len(pveconf.ParseEntries(p.Files[pveconf.HAResourcesFile])) > 0)
 }
 
 func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, remedy howto.Remedy) {
-	if slices.ContainsFunc(facts, UsesHA) {
+	if slices.ContainsFunc(facts, IsInUse) {
 		ps.Add(problem.CodeHATimeout, "", remedy,
 			"corosync's token and consensus timeouts would total %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))

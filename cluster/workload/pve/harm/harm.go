@@ -27,7 +27,7 @@ func (e Estate) BackupsOf(number, home string) (runs []BackupRun) {
 		if cmp.Or(job.Text("node"), home) != home || !e.DB.Selects(job, number) || !e.hasStorageFor(job, home) {
 			continue
 		}
-		run := BackupRun{Job: job.ID, Storage: pmxcfs.TargetOf(job), retention: pmxcfs.KeepAll}
+		run := BackupRun{Job: job.ID, Storage: pmxcfs.BackupTargetOf(job), retention: pmxcfs.KeepAll}
 		if pmxcfs.RemovesBackups(job) {
 			run.retention = cmp.Or(e.DB.RetentionOf(job), e.Retentions[home], pmxcfs.KeepAll)
 		}
@@ -48,8 +48,8 @@ func (e Estate) canUse(id, home string) bool {
 	return id == "" || exists && storage.IsForNode(home) && !pveconf.IsTrue(storage.Text("disable"))
 }
 
-// Harm is a broken rule. Equal ones are reported together.
-type Harm struct {
+// BrokenRule is a broken rule. Equal ones are reported together.
+type BrokenRule struct {
 	guest string
 	kind  harmKind
 	where string // the nodes, the job or the storage
@@ -67,8 +67,8 @@ const (
 	unstartable
 )
 
-// FindBackupHarm checks the first rule for a guest on some nodes.
-func FindBackupHarm(before, after Estate, g pveconf.GuestFile, homes []string) (found []Harm) {
+// ToBackups checks the first rule for a guest on some nodes.
+func ToBackups(before, after Estate, g pveconf.GuestFile, homes []string) (found []BrokenRule) {
 	var earlier []BackupRun
 	for _, home := range before.Homes {
 		earlier = append(earlier, before.BackupsOf(g.Number, home)...)
@@ -85,12 +85,12 @@ func FindBackupHarm(before, after Estate, g pveconf.GuestFile, homes []string) (
 			onStorage := lists.Filter(earlier, func(old BackupRun) bool { return old.Storage == run.Storage })
 			isAsBefore := slices.ContainsFunc(onStorage, func(old BackupRun) bool { return old.retention == run.retention })
 			if run.retention != pmxcfs.KeepAll && len(onStorage) > 0 && !isAsBefore {
-				found = lists.AppendNew(found, Harm{guest: g.ID, kind: prunedMore, where: run.Job, who: run.retention})
+				found = lists.AppendNew(found, BrokenRule{guest: g.ID, kind: prunedMore, where: run.Job, who: run.retention})
 			}
 		}
 	}
 	if len(without) > 0 {
-		found = append(found, Harm{guest: g.ID, kind: uncovered, where: problem.AndList(without)})
+		found = append(found, BrokenRule{guest: g.ID, kind: uncovered, where: problem.AndList(without)})
 	}
 	return found
 }
@@ -104,31 +104,31 @@ func findGainers(was, is pmxcfs.Access, subjects []string, target string, matter
 
 func grantsAccess(role string) bool { return role != pmxcfs.NoAccess }
 
-// FindAccessHarm checks the second rule for a guest that meets other users and tokens. A stranger gains nothing if the guest's
+// ToAccess checks the second rule for a guest that meets other users and tokens. A stranger gains nothing if the guest's
 // own side has given the same roles to the same name.
-func FindAccessHarm(was, is pmxcfs.Access, strangers []string, g pveconf.GuestFile, volumes []pveconf.Volume) (found []Harm) {
+func ToAccess(was, is pmxcfs.Access, strangers []string, g pveconf.GuestFile, volumes []pveconf.Volume) (found []BrokenRule) {
 	onGuest := findGainers(was, is, strangers, "/vms/"+g.Number, grantsAccess)
 	if len(onGuest) > 0 {
-		found = append(found, Harm{guest: g.ID, kind: guestExposed, who: problem.AndList(onGuest)})
+		found = append(found, BrokenRule{guest: g.ID, kind: guestExposed, who: problem.AndList(onGuest)})
 	}
 	for _, storage := range StoragesOfDisks(volumes) {
 		if onDisks := lists.Without(findGainers(was, is, strangers, "/storage/"+storage, is.ControlsVolumes), onGuest); len(onDisks) > 0 {
-			found = append(found, Harm{guest: g.ID, kind: disksExposed, where: storage, who: problem.AndList(onDisks)})
+			found = append(found, BrokenRule{guest: g.ID, kind: disksExposed, where: storage, who: problem.AndList(onDisks)})
 		}
 	}
 	return found
 }
 
-// FindHarmOfFreedID checks the second rule for a guest that has left, but whose disks a side can still reach. A role on the guest's
+// OfFreedID checks the second rule for a guest that has left, but whose disks a side can still reach. A role on the guest's
 // ID reaches those disks together with any role on their storage (Storage.pm, check_volume_access).
-func FindHarmOfFreedID(was, is pmxcfs.Access, g pveconf.GuestFile, storages []string) (found []Harm) {
+func OfFreedID(was, is pmxcfs.Access, g pveconf.GuestFile, storages []string) (found []BrokenRule) {
 	gainers := findGainers(was, is, is.Subjects(), "/vms/"+g.Number, grantsAccess)
 	for _, storage := range storages {
 		onDisks := lists.Filter(gainers, func(subject string) bool {
 			return slices.ContainsFunc(is.EffectiveRoles(subject, "/storage/"+storage), grantsAccess)
 		})
 		if len(onDisks) > 0 {
-			found = append(found, Harm{guest: g.ID, kind: disksExposed, where: storage, who: problem.AndList(onDisks)})
+			found = append(found, BrokenRule{guest: g.ID, kind: disksExposed, where: storage, who: problem.AndList(onDisks)})
 		}
 	}
 	return found
@@ -144,19 +144,21 @@ func StoragesOfDisks(volumes []pveconf.Volume) (ids []string) {
 	return ids
 }
 
-// FindStartHarm checks the third rule for a guest that stays on its node. The volumes include those of its snapshots.
-func FindStartHarm(before, after Estate, g pveconf.GuestFile, volumes []pveconf.Volume) (found []Harm) {
+// ToStart checks the third rule for a guest that stays on its node. The volumes include those of its snapshots.
+func ToStart(before, after Estate, g pveconf.GuestFile, volumes []pveconf.Volume) (found []BrokenRule) {
 	for _, v := range volumes {
 		if !v.IsUnused && before.canUse(v.Storage, g.Home) && !after.canUse(v.Storage, g.Home) {
-			found = lists.AppendNew(found, Harm{guest: g.ID, kind: unstartable, where: v.Storage, who: g.Home})
+			found = lists.AppendNew(found, BrokenRule{guest: g.ID, kind: unstartable, where: v.Storage, who: g.Home})
 		}
 	}
 	return found
 }
 
-// ReportHarm adds the broken rules to ps as harms, one for all guests that suffer in the same way.
-func ReportHarm(ps *problem.Problems, found []Harm) {
-	withoutGuest := func(h Harm) Harm { return Harm{kind: h.kind, where: h.where, who: h.who, When: h.When} }
+// Report adds the broken rules to ps as harms, one for all guests that suffer in the same way.
+func Report(ps *problem.Problems, found []BrokenRule) {
+	withoutGuest := func(h BrokenRule) BrokenRule {
+		return BrokenRule{kind: h.kind, where: h.where, who: h.who, When: h.When}
+	}
 	for _, group := range lists.GroupBy(found, withoutGuest) {
 		var ids []string
 		for _, h := range group {
@@ -191,7 +193,7 @@ func ReportHarm(ps *problem.Problems, found []Harm) {
 
 // FindHarmOfMove checks the first rule for a guest that moves to one of some nodes. A move changes no permission, and
 // WhatIsMissing keeps the third rule.
-func (e Estate) FindHarmOfMove(g pveconf.GuestFile, targets []string) []Harm {
+func (e Estate) FindHarmOfMove(g pveconf.GuestFile, targets []string) []BrokenRule {
 	var homes []string
 	for _, target := range lists.Without(targets, []string{""}) {
 		homes = append(homes, pveconf.HomeOf(target))
@@ -201,7 +203,7 @@ func (e Estate) FindHarmOfMove(g pveconf.GuestFile, targets []string) []Harm {
 	if _, isKnown := e.Retentions[g.Home]; !isKnown && len(homes) > 0 { // nothing suggests that a dead node had another vzdump.conf
 		before.Retentions = map[string]string{g.Home: e.Retentions[homes[0]]}
 	}
-	return FindBackupHarm(before, e, g, homes)
+	return ToBackups(before, e, g, homes)
 }
 
 // ListedByJobsOf returns those of the guests that a job of a node has in its list or pool. HA leaves no other trace of a recovery.

@@ -21,7 +21,7 @@ func retentionOf(t *testing.T, answer pvetest.Texts) string {
 	return defaults.Retention
 }
 
-func describeHarm(found []Harm) (all []string) {
+func describeHarm(found []BrokenRule) (all []string) {
 	kinds := map[harmKind]string{uncovered: "uncovered", prunedMore: "pruned", disksExposed: "exposed", unstartable: "unstartable"}
 	for _, h := range found {
 		all = append(all, fmt.Sprint(h.guest, " ", kinds[h.kind], " ", h.where))

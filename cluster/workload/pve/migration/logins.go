@@ -29,7 +29,7 @@ func LoginTargets(v *view.View, from string) []string {
 	if own < 0 || !p.Writable {
 		return nil
 	}
-	inNetwork, _ := MigrationAddrs(v, ParseDatacenter(p.Datacenter).ReadMigration().Network)
+	inNetwork, _ := Addrs(v, ParseDatacenter(p.Datacenter).ReadMigration().Network)
 	var targets []string
 	for _, peer := range slices.Concat(p.Peers[own+1:], p.Peers[:own]) {
 		address := p.Addresses[peer.Name]

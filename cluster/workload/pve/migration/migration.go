@@ -22,7 +22,7 @@ import (
 )
 
 // Migration describes how Proxmox VE moves guests from node to node.
-type Migration struct {
+type Settings struct {
 	Type    string // secure or insecure
 	Network string // the target node's one address in this network is used; "": the cluster's own network
 	Text    string // value of migration in datacenter.cfg; "": not set
@@ -31,7 +31,7 @@ type Migration struct {
 }
 
 // String describes the migration for the admin.
-func (m Migration) String() string {
+func (m Settings) String() string {
 	over := "the cluster network"
 	if m.Network != "" {
 		over = m.Network
@@ -40,12 +40,12 @@ func (m Migration) String() string {
 	return fmt.Sprintf("%s (%s), over %s", how, m.Type, over)
 }
 
-// MigrationSpec is a requested change of Migration. An empty field leaves the value as it
+// Spec is a requested change of Migration. An empty field leaves the value as it
 // is.
-type MigrationSpec struct{ Type, Network string }
+type Spec struct{ Type, Network string }
 
 // Check returns the errors that the request has whatever the cluster is like.
-func (s MigrationSpec) Check() error {
+func (s Spec) Check() error {
 	var ps problem.Problems
 	if s.Type == "" && s.Network == "" {
 		ps.Add(problem.CodeBadOption, "", howto.None, "nothing to set: specify --type, --network or both")
@@ -103,8 +103,8 @@ func (d Datacenter) LastLine(key string) (int, string) {
 }
 
 // ReadMigration returns the migration that the file sets.
-func (d Datacenter) ReadMigration() Migration {
-	m := Migration{Type: "secure"}
+func (d Datacenter) ReadMigration() Settings {
+	m := Settings{Type: "secure"}
 	_, m.Text = d.LastLine("migration")
 	_, m.Legacy = d.LastLine("migration_unsecure")
 	if pveconf.IsTrue(m.Legacy) {
@@ -154,7 +154,7 @@ func parseMigration(text string) (typ, network string, err error) {
 // withMigration returns the file with the change s made. If only the legacy key
 // migration_unsecure is set, the new line replaces that one, as it does when Proxmox VE
 // itself writes the file.
-func (d Datacenter) withMigration(s MigrationSpec) Datacenter {
+func (d Datacenter) withMigration(s Spec) Datacenter {
 	d = slices.Clone(d)
 	now := d.ReadMigration()
 	i, value := d.LastLine("migration")
@@ -251,22 +251,22 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 		*ps = append(*ps, unknown...)
 	case write:
 		ps.Add(problem.CodePmxcfs, "", howto.Join(
-			pmxcfs.HowToCheckPmxcfs(),
+			pmxcfs.HowToCheck(),
 			howto.Step("Check that the cluster has quorum", howto.Tool("status"))),
 			"%s is not writable on any node", node.PVEDatacenterPath)
 	case reads == nil:
-		ps.Add(problem.CodePmxcfs, "", howto.Join(howto.Step("Make sure that you are logged in as root"), pmxcfs.HowToCheckPmxcfs()),
+		ps.Add(problem.CodePmxcfs, "", howto.Join(howto.Step("Make sure that you are logged in as root"), pmxcfs.HowToCheck()),
 			"cannot read %s on any node", node.PVEDatacenterPath)
 	}
 	return reads
 }
 
-// MigrationAddrs returns the addresses that each node has in a network, by node name. Nodes
+// Addrs returns the addresses that each node has in a network, by node name. Nodes
 // that were not reached are left out.
 //
 // The problems name the nodes to which Proxmox VE could not move guests. It needs exactly
 // one address of the node in the network (pve-cluster, pvecm mtunnel).
-func MigrationAddrs(v *view.View, network string) (map[string][]netip.Addr, problem.Problems) {
+func Addrs(v *view.View, network string) (map[string][]netip.Addr, problem.Problems) {
 	var ps problem.Problems
 	p, err := netip.ParsePrefix(network)
 	if err != nil {
@@ -298,13 +298,13 @@ func MigrationAddrs(v *view.View, network string) (map[string][]netip.Addr, prob
 	return addrs, ps
 }
 
-// CurrentMigration returns how guests are moved in the cluster. The error, if any, is Problems.
+// Current returns how guests are moved in the cluster. The error, if any, is Problems.
 // The Problems returned beside it are warnings.
-func CurrentMigration(v *view.View) (Migration, problem.Problems, error) {
+func Current(v *view.View) (Settings, problem.Problems, error) {
 	var ps problem.Problems
 	f := pveWriter(v, &ps, false)
 	if err := ps.Err(); err != nil {
-		return Migration{}, nil, err
+		return Settings{}, nil, err
 	}
 	m := ParseDatacenter(f.PVE.Datacenter).ReadMigration()
 	m.warnOfOddities(&ps)
@@ -312,7 +312,7 @@ func CurrentMigration(v *view.View) (Migration, problem.Problems, error) {
 }
 
 // networkGiven returns the valid network in Text, even if Proxmox VE ignores Text.
-func (m Migration) networkGiven() string {
+func (m Settings) networkGiven() string {
 	for part := range strings.SplitSeq(m.Text, ",") {
 		if key, value, _ := strings.Cut(part, "="); strings.TrimSpace(key) == "network" && isMigrationNetwork(strings.TrimSpace(value)) {
 			return strings.TrimSpace(value)
@@ -322,7 +322,7 @@ func (m Migration) networkGiven() string {
 }
 
 // warnOfOddities warns of settings in the file that have no effect or are out of date.
-func (m Migration) warnOfOddities(ps *problem.Problems) {
+func (m Settings) warnOfOddities(ps *problem.Problems) {
 	if m.Err != nil {
 		set := []string{"pve", "migration", "set", "--type", m.Type}
 		if network := m.networkGiven(); network != "" {
@@ -345,7 +345,7 @@ func (m Migration) warnOfOddities(ps *problem.Problems) {
 
 // warnOfDropped warns of options that the change removes. It removes an option if Proxmox
 // VE ignored the whole line because of it.
-func (m Migration) warnOfDropped(ps *problem.Problems, was Migration) {
+func (m Settings) warnOfDropped(ps *problem.Problems, was Settings) {
 	var gone []string
 	for part := range strings.SplitSeq(was.Text, ",") {
 		key, _, named := strings.Cut(strings.TrimSpace(part), "=")
@@ -364,7 +364,7 @@ func (m Migration) warnOfDropped(ps *problem.Problems, was Migration) {
 // the cluster's own network, in which every node has an address.
 func checkMigrationNetwork(v *view.View, ps *problem.Problems, network string) {
 	if network != "" {
-		_, found := MigrationAddrs(v, network)
+		_, found := Addrs(v, network)
 		*ps = append(*ps, found...)
 		return
 	}
@@ -375,16 +375,16 @@ func checkMigrationNetwork(v *view.View, ps *problem.Problems, network string) {
 	}
 }
 
-// PlanMigration plans to change how guests are moved, and returns the new Migration. The
+// Plan plans to change how guests are moved, and returns the new Settings. The
 // plan has no steps if nothing needs to change. The error, if any, is Problems.
-func PlanMigration(s MigrationSpec, v *view.View) (*node.Plan, Migration, error) {
+func Plan(s Spec, v *view.View) (*node.Plan, Settings, error) {
 	var ps problem.Problems
 	if !v.CheckAsked(&ps) {
-		return nil, Migration{}, ps
+		return nil, Settings{}, ps
 	}
 	f := pveWriter(v, &ps, true)
 	if f == nil && len(ps) > 0 && ps[0].Code == problem.CodeLayout {
-		return nil, Migration{}, ps
+		return nil, Settings{}, ps
 	}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Facts != nil && n.Conf != nil {
@@ -395,7 +395,7 @@ func PlanMigration(s MigrationSpec, v *view.View) (*node.Plan, Migration, error)
 		s.Network = network.Masked().String()
 	}
 	var is Datacenter
-	now := Migration{Network: s.Network}
+	now := Settings{Network: s.Network}
 	if f != nil {
 		was := ParseDatacenter(f.PVE.Datacenter)
 		is = was.withMigration(s)
@@ -404,7 +404,7 @@ func PlanMigration(s MigrationSpec, v *view.View) (*node.Plan, Migration, error)
 	}
 	checkMigrationNetwork(v, &ps, now.Network) // also check a network that was ignored so far: it counts as soon as a type is set
 	if err := ps.Err(); err != nil {
-		return nil, Migration{}, err
+		return nil, Settings{}, err
 	}
 	now.warnOfOddities(&ps)
 	p := v.NewPlan()

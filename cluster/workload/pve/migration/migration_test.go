@@ -44,25 +44,25 @@ func TestSetMigrationChangesNothingElse(t *testing.T) {
 	const network = "10.1.2.0/24"
 	tests := []struct {
 		name, text string
-		set        MigrationSpec
+		set        Spec
 		want       string
 	}{
-		{"no file", "", MigrationSpec{Network: network}, "migration: secure,network=10.1.2.0/24\n"},
-		{"no line", "# by hand\nkeyboard: de\n\n", MigrationSpec{Type: "insecure"}, "# by hand\nkeyboard: de\n\nmigration: insecure\n"},
-		{"no newline at the end", "keyboard: de", MigrationSpec{Type: "insecure"}, "keyboard: de\nmigration: insecure\n"},
-		{"CRLF", "keyboard: de\r\n", MigrationSpec{Type: "insecure"}, "keyboard: de\r\nmigration: insecure\r\n"},
-		{"the type stays", "migration: insecure\nkeyboard: de\n", MigrationSpec{Network: network}, "migration: insecure,network=10.1.2.0/24\nkeyboard: de\n"},
-		{"the network stays", " migration:\tnetwork=10.9.0.0/16,type=insecure \r\n#\n", MigrationSpec{Type: "secure"}, " migration:\tnetwork=10.9.0.0/16,type=secure \r\n#\n"},
-		{"options that have the line left out go", "migration: speed=5,insecure,x=y\n", MigrationSpec{Type: "secure", Network: network}, "migration: secure,network=10.1.2.0/24\n"},
-		{"a network beside them stays", "migration: insecure, network=10.9.0.0/16,x=y\n", MigrationSpec{Type: "secure"}, "migration: secure,network=10.9.0.0/16\n"},
-		{"one that is none does not", "migration: insecure,network=10.9.0.0\n", MigrationSpec{Type: "secure"}, "migration: secure\n"},
-		{"an empty line", "migration:\nkeyboard: de\n", MigrationSpec{Type: "secure"}, "migration:secure\nkeyboard: de\n"},
-		{"the last of several", "migration: secure\nmigration: secure\n", MigrationSpec{Type: "insecure"}, "migration: secure\nmigration: insecure\n"},
-		{"a type that is missing", "migration: network=10.9.0.0/16\n", MigrationSpec{Network: network}, "migration: secure,network=10.1.2.0/24\n"},
-		{"an option that is there twice", "migration: secure,type=insecure,network=1,network=2\n", MigrationSpec{Type: "insecure", Network: network}, "migration: insecure,network=10.1.2.0/24\n"},
-		{"the legacy key gives way", "a: 1\n migration_unsecure: 1\nb: 2\n", MigrationSpec{Network: network}, "a: 1\n migration: insecure,network=10.1.2.0/24\nb: 2\n"},
-		{"the legacy key beside it goes", "migration: secure\nmigration_unsecure: 1\nb: 2", MigrationSpec{Network: network}, "migration: secure,network=10.1.2.0/24\nb: 2"},
-		{"as it is", "migration: secure\n", MigrationSpec{Type: "secure"}, "migration: secure\n"},
+		{"no file", "", Spec{Network: network}, "migration: secure,network=10.1.2.0/24\n"},
+		{"no line", "# by hand\nkeyboard: de\n\n", Spec{Type: "insecure"}, "# by hand\nkeyboard: de\n\nmigration: insecure\n"},
+		{"no newline at the end", "keyboard: de", Spec{Type: "insecure"}, "keyboard: de\nmigration: insecure\n"},
+		{"CRLF", "keyboard: de\r\n", Spec{Type: "insecure"}, "keyboard: de\r\nmigration: insecure\r\n"},
+		{"the type stays", "migration: insecure\nkeyboard: de\n", Spec{Network: network}, "migration: insecure,network=10.1.2.0/24\nkeyboard: de\n"},
+		{"the network stays", " migration:\tnetwork=10.9.0.0/16,type=insecure \r\n#\n", Spec{Type: "secure"}, " migration:\tnetwork=10.9.0.0/16,type=secure \r\n#\n"},
+		{"options that have the line left out go", "migration: speed=5,insecure,x=y\n", Spec{Type: "secure", Network: network}, "migration: secure,network=10.1.2.0/24\n"},
+		{"a network beside them stays", "migration: insecure, network=10.9.0.0/16,x=y\n", Spec{Type: "secure"}, "migration: secure,network=10.9.0.0/16\n"},
+		{"one that is none does not", "migration: insecure,network=10.9.0.0\n", Spec{Type: "secure"}, "migration: secure\n"},
+		{"an empty line", "migration:\nkeyboard: de\n", Spec{Type: "secure"}, "migration:secure\nkeyboard: de\n"},
+		{"the last of several", "migration: secure\nmigration: secure\n", Spec{Type: "insecure"}, "migration: secure\nmigration: insecure\n"},
+		{"a type that is missing", "migration: network=10.9.0.0/16\n", Spec{Network: network}, "migration: secure,network=10.1.2.0/24\n"},
+		{"an option that is there twice", "migration: secure,type=insecure,network=1,network=2\n", Spec{Type: "insecure", Network: network}, "migration: insecure,network=10.1.2.0/24\n"},
+		{"the legacy key gives way", "a: 1\n migration_unsecure: 1\nb: 2\n", Spec{Network: network}, "a: 1\n migration: insecure,network=10.1.2.0/24\nb: 2\n"},
+		{"the legacy key beside it goes", "migration: secure\nmigration_unsecure: 1\nb: 2", Spec{Network: network}, "migration: secure,network=10.1.2.0/24\nb: 2"},
+		{"as it is", "migration: secure\n", Spec{Type: "secure"}, "migration: secure\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

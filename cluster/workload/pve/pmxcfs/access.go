@@ -43,7 +43,7 @@ func (l AccessLine) Kind() string { return l[0] }
 func (l AccessLine) Name() string { return l[1] }
 
 // List returns the words of a field.
-func (l AccessLine) List(field int) []string { return pveconf.SplitNodeList(l[field]) }
+func (l AccessLine) List(field int) []string { return pveconf.SplitList(l[field]) }
 
 // With returns a copy in which a field has these words, in the order in which Proxmox VE writes them.
 func (l AccessLine) With(field int, words ...string) AccessLine {
@@ -122,7 +122,7 @@ func (a Access) WithGuestID(old, newID string) Access {
 	for i, l := range a {
 		switch {
 		case l.Kind() == "pool":
-			a[i] = l.With(PoolGuests, pveconf.SplitNodeList(pveconf.ReplaceInList(l[PoolGuests], old, newID))...)
+			a[i] = l.With(PoolGuests, pveconf.SplitList(pveconf.ReplaceInList(l[PoolGuests], old, newID))...)
 		case l.Kind() == "acl" && l[aclPath] == "/vms/"+old:
 			a[i] = l.With(aclPath, "/vms/"+newID)
 		}

@@ -139,7 +139,7 @@ func (db Database) WithDisabledStorage(ids []string) Database {
 	return db
 }
 
-// HowToCheckPmxcfs is the remedy for an /etc/pve that does not work.
-func HowToCheckPmxcfs() howto.Remedy {
+// HowToCheck is the remedy for an /etc/pve that does not work.
+func HowToCheck() howto.Remedy {
 	return howto.Step("On each node, check the status of pmxcfs", howto.OnEvery("systemctl status pve-cluster"))
 }

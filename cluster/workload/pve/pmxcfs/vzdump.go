@@ -85,9 +85,9 @@ func (db Database) Selects(job pveconf.Entry, number string) bool {
 	case job.Text("pool") != "":
 		return slices.Contains(db.Access().ListOf("pool", job.Text("pool"), PoolGuests), number)
 	case job.Text("vmid") != "":
-		return slices.Contains(pveconf.SplitNodeList(job.Text("vmid")), number)
+		return slices.Contains(pveconf.SplitList(job.Text("vmid")), number)
 	}
-	return (pveconf.IsTrue(job.Text("all")) || job.Text("exclude") != "") && !slices.Contains(pveconf.SplitNodeList(job.Text("exclude")), number)
+	return (pveconf.IsTrue(job.Text("all")) || job.Text("exclude") != "") && !slices.Contains(pveconf.SplitList(job.Text("exclude")), number)
 }
 
 // RetentionOf returns the retention that a job or its storage sets. Without one, the vzdump.conf of the job's node decides.
@@ -102,8 +102,8 @@ const KeepAll = "keep-all=1"
 // RemovesBackups reports whether a job prunes old backups.
 func RemovesBackups(job pveconf.Entry) bool { return pveconf.IsTrue(cmp.Or(job.Text("remove"), "1")) }
 
-// TargetOf returns the storage or the directory to which a job writes.
-func TargetOf(job pveconf.Entry) string {
+// BackupTargetOf returns the storage or the directory to which a job writes.
+func BackupTargetOf(job pveconf.Entry) string {
 	return cmp.Or(job.Text("storage"), job.Text("dumpdir"), pveconf.LocalStorage)
 }
 
@@ -111,7 +111,7 @@ func TargetOf(job pveconf.Entry) string {
 func retentionIn(options map[string]string) string {
 	switch count := options["maxfiles"]; {
 	case options["prune-backups"] != "" || count == "":
-		return strings.Join(lists.SortedSet(pveconf.SplitNodeList(options["prune-backups"])), ",")
+		return strings.Join(lists.SortedSet(pveconf.SplitList(options["prune-backups"])), ",")
 	case count == "0":
 		return KeepAll
 	default:

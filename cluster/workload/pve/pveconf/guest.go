@@ -10,8 +10,8 @@ import (
 // GuestNumber returns the VMID in the path of a guest's configuration.
 func GuestNumber(file string) string { return strings.TrimSuffix(path.Base(file), ".conf") }
 
-// GuestConf matches the file name of a guest's configuration.
-var GuestConf = regexp.MustCompile(`^\d+\.conf$`)
+// GuestFileName matches the file name of a guest's configuration.
+var GuestFileName = regexp.MustCompile(`^\d+\.conf$`)
 
 // CompareGuestIDs orders guests by their numbers, as Proxmox VE lists them.
 func CompareGuestIDs(a, b string) int {
@@ -24,7 +24,7 @@ func CompareGuestIDs(a, b string) int {
 func GuestIDOf(file string) string {
 	dir, base := path.Split(file)
 	kind := map[string]string{"qemu-server/": "vm:", "lxc/": "ct:"}[dir]
-	if kind == "" || !GuestConf.MatchString(base) {
+	if kind == "" || !GuestFileName.MatchString(base) {
 		return ""
 	}
 	return kind + strings.TrimSuffix(base, ".conf")
@@ -33,8 +33,8 @@ func GuestIDOf(file string) string {
 // GuestID matches the IDs of guests. Remedies have them in commands.
 var GuestID = regexp.MustCompile(`^[a-z]+:[0-9]+$`)
 
-// SavedConf matches the path of a guest's configuration below /etc/pve.
-var SavedConf = regexp.MustCompile(`^nodes/([\w.-]+)/(qemu-server|lxc)/(\d+)\.conf$`)
+// GuestPath matches the path of a guest's configuration below /etc/pve.
+var GuestPath = regexp.MustCompile(`^nodes/([\w.-]+)/(qemu-server|lxc)/(\d+)\.conf$`)
 
 // GuestFile is the configuration of a guest in a Database.
 type GuestFile struct {
@@ -46,7 +46,7 @@ type GuestFile struct {
 
 // ParseGuestPath reads a path below /etc/pve, such as nodes/n1/lxc/200.conf.
 func ParseGuestPath(file string) (g GuestFile, isGuest bool) {
-	match := SavedConf.FindStringSubmatch(file)
+	match := GuestPath.FindStringSubmatch(file)
 	if match == nil {
 		return GuestFile{}, false
 	}

@@ -12,19 +12,19 @@ import (
 
 // IsForNode reports whether a storage's list of nodes, if it has one, includes this one. Proxmox VE ignores that of local.
 func (e Entry) IsForNode(hostname string) bool {
-	nodes := SplitNodeList(e.Text("nodes"))
+	nodes := SplitList(e.Text("nodes"))
 	isItself := func(name string) bool { return node.IsHostname(hostname, name) }
 	return len(nodes) == 0 || e.ID == LocalStorage || slices.ContainsFunc(nodes, isItself)
 }
 
 // IsShared reports whether several machines can use a storage.
 func (e Entry) IsShared() bool {
-	return slices.Contains(Shareable, e.Kind) || StorageOptions(e)["shared"] != ""
+	return slices.Contains(ShareableTypes, e.Kind) || StorageOptions(e)["shared"] != ""
 }
 
-// Shareable are the types of storage that several machines can use, even if
+// ShareableTypes are the types of storage that several machines can use, even if
 // their entry does not say so.
-var Shareable = []string{"nfs", "cifs", "glusterfs", "cephfs", "rbd", "iscsi", "iscsidirect", "zfs", "drbd", "pbs", "esxi"}
+var ShareableTypes = []string{"nfs", "cifs", "glusterfs", "cephfs", "rbd", "iscsi", "iscsidirect", "zfs", "drbd", "pbs", "esxi"}
 
 // StorageOptions returns the options of a storage in one spelling, without its list of nodes.
 func StorageOptions(e Entry) map[string]string {
@@ -39,7 +39,7 @@ func StorageOptions(e Entry) map[string]string {
 		}
 	}
 	if content, isSet := options["content"]; isSet {
-		options["content"] = strings.Join(slices.Sorted(slices.Values(SplitNodeList(content))), ",")
+		options["content"] = strings.Join(slices.Sorted(slices.Values(SplitList(content))), ",")
 	}
 	return options
 }
@@ -83,7 +83,7 @@ func (e Entry) IsSamePlace(other Entry) bool {
 	if directory := e.diskDirectory(); directory != "" && directory == other.diskDirectory() {
 		ignored = append(ignored, "content-dirs", "snapshot-as-volume-chain") // each would list the other's disks
 	}
-	if slices.Contains(Shareable, e.Kind) {
+	if slices.Contains(ShareableTypes, e.Kind) {
 		ignored = append(ignored, "path")
 	}
 	for _, key := range ignored {
@@ -95,11 +95,11 @@ func (e Entry) IsSamePlace(other Entry) bool {
 
 // diskDirectory returns the subdirectory in which a storage keeps the disks of guests, or "" if it takes none.
 func (e Entry) diskDirectory() string {
-	content := SplitNodeList(cmp.Or(e.Text("content"), "images"))
+	content := SplitList(cmp.Or(e.Text("content"), "images"))
 	if !slices.Contains(content, "images") && !slices.Contains(content, "rootdir") {
 		return ""
 	}
-	for _, override := range SplitNodeList(e.Text("content-dirs")) {
+	for _, override := range SplitList(e.Text("content-dirs")) {
 		if directory, isForDisks := strings.CutPrefix(override, "images="); isForDisks {
 			return path.Clean(directory)
 		}
@@ -117,7 +117,7 @@ func (e Entry) DiffersInChains(other Entry) bool {
 func StorageLocation(e Entry) map[string]string {
 	options := StorageOptions(e)
 	maps.DeleteFunc(options, func(key, _ string) bool { return slices.Contains(storageTuning, key) })
-	if slices.Contains(Shareable, e.Kind) {
+	if slices.Contains(ShareableTypes, e.Kind) {
 		delete(options, "shared")
 	}
 	for _, key := range []string{"path", "export", "subdir"} {

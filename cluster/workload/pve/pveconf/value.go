@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// SplitNodeList splits a list of nodes as Proxmox VE does, at commas,
+// SplitList splits a list of nodes as Proxmox VE does, at commas,
 // semicolons and spaces.
-func SplitNodeList(list string) []string {
+func SplitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(",; \t", r) })
 }
 
@@ -57,9 +57,9 @@ func SplitGuestLine(line string) (key, value string) {
 	return strings.TrimSpace(line[:i]), strings.TrimSpace(line[i+1:])
 }
 
-// ReplaceInList replaces a word in a list that SplitNodeList reads.
+// ReplaceInList replaces a word in a list that SplitList reads.
 func ReplaceInList(list, old, replacement string) string {
-	words := SplitNodeList(list)
+	words := SplitList(list)
 	if i := slices.Index(words, old); i >= 0 {
 		words[i] = replacement
 	}

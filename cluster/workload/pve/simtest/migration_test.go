@@ -21,7 +21,7 @@ import (
 func TestMigrationIsSetOnEveryNode(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("datacenter.cfg", "keyboard: de\nhttp_proxy: http://u:secret@proxy\n")
-	spec := migration.MigrationSpec{Network: "10.0.2.7/24"}
+	spec := migration.Spec{Network: "10.0.2.7/24"}
 	p, now, err := dryrun.SetMigration(spec, w.View(t))
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestMigrationIsSetOnEveryNode(t *testing.T) {
 func TestMigrationTellsWhatItDrops(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("datacenter.cfg", "migration: secure,foo=1\n")
-	p, now, err := dryrun.SetMigration(migration.MigrationSpec{Type: "insecure"}, w.View(t))
+	p, now, err := dryrun.SetMigration(migration.Spec{Type: "insecure"}, w.View(t))
 	if err != nil || now.Type != "insecure" || now.Err != nil {
 		t.Fatalf("%+v, %v", now, err)
 	}
@@ -61,7 +61,7 @@ func TestMigrationTellsWhatItDrops(t *testing.T) {
 }
 
 func TestMigrationIsRefused(t *testing.T) {
-	spec := migration.MigrationSpec{Network: "10.0.2.0/24"}
+	spec := migration.Spec{Network: "10.0.2.0/24"}
 	tests := []struct {
 		name string
 		with func(*view.View)
@@ -108,7 +108,7 @@ func TestMigrationNetworkThatIsThereIsChecked(t *testing.T) {
 	for _, text := range []string{"migration: network=10.9.0.0/16\n", "migration: secure,network=10.9.0.0/16\n"} {
 		w := clustertest.WithPVE(t, 3, 3)
 		w.Machine("n1").SetShared("datacenter.cfg", text)
-		_, _, err := dryrun.SetMigration(migration.MigrationSpec{Type: "insecure"}, w.View(t))
+		_, _, err := dryrun.SetMigration(migration.Spec{Type: "insecure"}, w.View(t))
 		if ps := problem.ProblemsOf(err); len(ps) != 3 || ps[0].Code != problem.CodeAddress || !strings.Contains(ps[0].Message, "10.9.0.0/16") {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -123,7 +123,7 @@ func TestMigrationThatIsLeftOutIsMended(t *testing.T) {
 	} {
 		w := clustertest.WithPVE(t, 3, 3)
 		w.Machine("n1").SetShared("datacenter.cfg", text)
-		_, ps, err := migration.CurrentMigration(w.View(t))
+		_, ps, err := migration.Current(w.View(t))
 		if err != nil || len(ps) == 0 || !slices.Equal(ps[0].Remedy.Lines(), []string{want}) {
 			t.Errorf("%s: %v, %v", text, ps, err)
 		}
@@ -135,7 +135,7 @@ func TestMigrationIsSetWithoutANodeThatIsAway(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	v := w.View(t)
 	v.Nodes[2].Facts, v.Nodes[2].Err = nil, errors.New("no route to host")
-	for _, s := range []migration.MigrationSpec{{Network: "10.0.2.0/24"}, {Type: "insecure"}} {
+	for _, s := range []migration.Spec{{Network: "10.0.2.0/24"}, {Type: "insecure"}} {
 		p, _, err := dryrun.SetMigration(s, v)
 		if err != nil || len(p.Steps) != 1 || !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return p.Node == "n3" }) {
 			t.Errorf("%v, %v", p, err)
@@ -145,7 +145,7 @@ func TestMigrationIsSetWithoutANodeThatIsAway(t *testing.T) {
 
 func TestMigrationIsNotSetWhenTheFileHasChanged(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
-	p, _, err := dryrun.SetMigration(migration.MigrationSpec{Type: "insecure"}, w.View(t))
+	p, _, err := dryrun.SetMigration(migration.Spec{Type: "insecure"}, w.View(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,7 @@ func mentionedIDs(db pmxcfs.Database) (ids []string) {
 		}
 	}
 	for _, job := range db.Entries(pveconf.JobsFile) {
-		ids = append(ids, pveconf.SplitNodeList(job.Text("vmid")+","+job.Text("exclude"))...)
+		ids = append(ids, pveconf.SplitList(job.Text("vmid")+","+job.Text("exclude"))...)
 	}
 	for _, e := range append(db.Entries(pveconf.HAResourcesFile), db.Entries(pveconf.ReplicationFile)...) {
 		id, _, _ := strings.Cut(e.ID, "-")

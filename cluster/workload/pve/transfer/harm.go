@@ -45,20 +45,20 @@ func (m *merger) warnOfHarm(ps *problem.Problems, before, after pmxcfs.Database)
 	for _, machine := range m.origins {
 		found = append(found, machine.findHarmOfJoin(joined, m.allHomes)...)
 	}
-	harm.ReportHarm(ps, found)
+	harm.Report(ps, found)
 }
 
 // findHarmOfJoin checks the guests of an origin, with their backups on some nodes. The origin's own users and tokens get
 // no more than they had: see accessTransfer.
-func (o origin) findHarmOfJoin(joined harm.Estate, homes []string) (found []harm.Harm) {
+func (o origin) findHarmOfJoin(joined harm.Estate, homes []string) (found []harm.BrokenRule) {
 	was, is := o.DB.Access(), joined.DB.Access()
 	strangers := lists.Without(is.Subjects(), o.subjects)
 	for _, g := range o.guests {
 		volumes := configOf(o.DB, g).Volumes
 		found = slices.Concat(found,
-			harm.FindBackupHarm(o.Estate, joined, g, homes),
-			harm.FindAccessHarm(was, is, strangers, g, volumes),
-			harm.FindStartHarm(o.Estate, joined, g, volumes))
+			harm.ToBackups(o.Estate, joined, g, homes),
+			harm.ToAccess(was, is, strangers, g, volumes),
+			harm.ToStart(o.Estate, joined, g, volumes))
 	}
 	return found
 }

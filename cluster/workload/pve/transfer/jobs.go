@@ -59,7 +59,7 @@ func (t *transfer) pinClusterRetention() {
 	}
 	for _, job := range t.cluster.Entries(pveconf.JobsFile) {
 		if job.Kind == "vzdump" && t.cluster.RetentionOf(job) == "" {
-			t.changeList(pveconf.JobsFile, job, "prune-backups", pveconf.SplitNodeList(theirs))
+			t.changeList(pveconf.JobsFile, job, "prune-backups", pveconf.SplitList(theirs))
 			t.changed = append(t.changed, fmt.Sprintf("set the retention of backup job %s to its present default (%s)", job.ID, theirs))
 		}
 	}
@@ -149,9 +149,9 @@ func (t *transfer) addJob(job pveconf.Entry) {
 	id := t.addJobEntry(listed)
 
 	switch {
-	case !isForAll || t.clusterCoversNewGuests(pmxcfs.TargetOf(job)):
+	case !isForAll || t.clusterCoversNewGuests(pmxcfs.BackupTargetOf(job)):
 	case canTakeNewGuests:
-		excluded := strings.Join(append(pveconf.SplitNodeList(job.Text("exclude")), guests...), ",")
+		excluded := strings.Join(append(pveconf.SplitList(job.Text("exclude")), guests...), ",")
 		t.addJobEntry(job.WithID(job.ID+"-new").WithValue("exclude", excluded).WithValue("node", t.home))
 	default:
 		t.warn(howto.Step("Add new guests to the job when you create them"),
@@ -260,7 +260,7 @@ func (t *transfer) checkClusterJob(job pveconf.Entry, ownJobs []pveconf.Entry, m
 		t.refuse(howto.Step("In the cluster's web interface, remove these IDs from the job"),
 			"the cluster's backup job %s still lists %s, and would prune the backups of the node's guests (%s)", job.ID, names, retention)
 	default:
-		t.changeList(pveconf.JobsFile, job, "exclude", append(pveconf.SplitNodeList(job.Text("exclude")), atRisk...))
+		t.changeList(pveconf.JobsFile, job, "exclude", append(pveconf.SplitList(job.Text("exclude")), atRisk...))
 		t.changed = append(t.changed, "exclude "+names+" from backup job "+job.ID)
 		t.warn(howto.Step("Check that another job covers these guests. If this retention suits them, include them after the join"),
 			"the cluster's backup job %s will exclude %s, because it would prune their other backups (%s)", job.ID, names, retention)

@@ -51,11 +51,11 @@ func (t *transfer) addStorage(id, content string) {
 	}
 
 	theirs, exists := t.cluster.FindEntry(pveconf.StorageFile, id)
-	allowed := pveconf.SplitNodeList(theirs.Text("content"))
+	allowed := pveconf.SplitList(theirs.Text("content"))
 	if !exists || len(allowed) == 0 || len(t.storageDifferences(own, theirs)) > 0 {
 		return
 	}
-	if slices.Contains(pveconf.SplitNodeList(own.Text("content")), content) && !slices.Contains(allowed, content) {
+	if slices.Contains(pveconf.SplitList(own.Text("content")), content) && !slices.Contains(allowed, content) {
 		t.changeList(pveconf.StorageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), content))
 		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", content, id))
 	}
@@ -65,7 +65,7 @@ func (t *transfer) addStorage(id, content string) {
 func (t *transfer) keepsStorage(id string) bool {
 	own, _ := t.own.FindEntry(pveconf.StorageFile, id)
 	theirs, exists := t.cluster.FindEntry(pveconf.StorageFile, id)
-	dropped := lists.Without(pveconf.SplitNodeList(own.Text("content")), pveconf.SplitNodeList(theirs.Text("content")))
+	dropped := lists.Without(pveconf.SplitList(own.Text("content")), pveconf.SplitList(theirs.Text("content")))
 	return exists && theirs.IsForNode(t.home) && len(dropped) == 0 &&
 		pveconf.StorageContent(own.WithValue("content", "")) == pveconf.StorageContent(theirs.WithValue("content", ""))
 }
@@ -117,7 +117,7 @@ func (t *transfer) restrictLocalStorage() {
 	places := t.places[t.machine.Node]
 	for _, id := range places.missing {
 		e, _ := t.cluster.FindEntry(pveconf.StorageFile, id)
-		nodes := pveconf.SplitNodeList(e.Text("nodes"))
+		nodes := pveconf.SplitList(e.Text("nodes"))
 		if len(nodes) == 0 {
 			nodes = t.allHomes
 		}
@@ -244,7 +244,7 @@ func (t *transfer) howToRenameStorage(own pveconf.Entry, name string) howto.Reme
 	}
 	inStorage := fmt.Sprintf(`sed -i -E 's/^%s: %s$/%[1]s: %[3]s/; s/^(\s+base\s+)%[2]s:/\1%[3]s:/'`, own.Kind, pattern, name)
 	rename := fmt.Sprintf("%s%s /etc/pve/storage.cfg && %s %s", copies, inStorage, inGuests, files)
-	if slices.Contains(pveconf.Shareable, own.Kind) && own.Text("path") != "" {
+	if slices.Contains(pveconf.ShareableTypes, own.Kind) && own.Text("path") != "" {
 		return howto.Join(
 			howto.Step("Shut down the guests that use the storage"),
 			howto.Step("On the node, rename the storage", howto.Shell(rename)),

@@ -365,7 +365,7 @@ func NewEntryItem(file string, e pveconf.Entry) op.TransferItem {
 // A key has one item however often it changes, so that the Op can be repeated.
 func (t *transfer) changeList(file string, e pveconf.Entry, key string, words []string) {
 	e, _ = t.cluster.FindEntry(file, e.ID)
-	before, after := cmp.Or(strings.Join(pveconf.SplitNodeList(e.Text(key)), ","), "-"), strings.Join(words, ",")
+	before, after := cmp.Or(strings.Join(pveconf.SplitList(e.Text(key)), ","), "-"), strings.Join(words, ",")
 	t.cluster.SetEntry(file, e.WithValue(key, after))
 
 	isEarlier := func(item op.TransferItem) bool {
@@ -441,7 +441,7 @@ func (t *transfer) checkLeftovers(g pveconf.GuestFile) {
 		refuse("an HA resource", pveconf.HAResourcesFile)
 	}
 	for _, rule := range t.cluster.Entries(pveconf.HARulesFile) {
-		if slices.Contains(pveconf.SplitNodeList(rule.Text("resources")), g.ID) {
+		if slices.Contains(pveconf.SplitList(rule.Text("resources")), g.ID) {
 			t.refuse(howto.Step(fmt.Sprintf("On %s, remove %s from HA rule %s, or delete the rule if it has no other guest", t.member, g.ID, rule.ID)),
 				"guest %s would inherit an HA rule left over from a deleted guest with the same ID", g.ID)
 		}
@@ -490,8 +490,8 @@ func withdrawActs(j *view.Joining, members []string, withdraw node.Op) []node.Ac
 	}
 }
 
-// TransferOps returns an Op for each of the nodes that brings guests.
-func TransferOps(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
+// Ops returns an Op for each of the nodes that brings guests.
+func Ops(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
 	var ops []node.Op
 	for _, t := range j.Transfers {
 		if slices.Contains(nodes, t.Node) && !t.IsOnlyStorage {
@@ -501,7 +501,7 @@ func TransferOps(j *view.Joining, nodes []string, makeOp func(home, hash string)
 	return ops
 }
 
-func configOf(db pmxcfs.Database, g pveconf.GuestFile) *guest.GuestConfig {
+func configOf(db pmxcfs.Database, g pveconf.GuestFile) *guest.Config {
 	prefix := strings.TrimPrefix(g.Path, "nodes/"+g.Home+"/") + ":"
-	return guest.ParseGuestConfigs(prefix + strings.ReplaceAll(db[g.Path], "\n", "\n"+prefix))[g.ID]
+	return guest.ParseConfigs(prefix + strings.ReplaceAll(db[g.Path], "\n", "\n"+prefix))[g.ID]
 }
