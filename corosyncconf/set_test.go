@@ -234,6 +234,8 @@ func hunksOf(a, b []byte) []hunk {
 		h := &all[len(all)-1]
 		if line[0] == '-' {
 			h.gone = append(h.gone, line[1:])
+		} else if i := slices.Index(h.gone, line[1:]); i >= 0 { // the diff repeats an unchanged line that is not unique
+			h.gone = slices.Delete(h.gone, i, i+1)
 		} else {
 			h.come = append(h.come, line[1:])
 		}

@@ -246,11 +246,11 @@ func installs(o node.Op) bool {
 // hasTraceOf reports whether the file has one of the lines that next adds to Base. If next only removes
 // lines, one of their words must be gone: otherwise the admin has merely edited such a line.
 func (c Change) hasTraceOf(next op.FileContent) bool {
-	added := lists.Filter(linediff.Compare(c.Base.Text, next.Text), func(l linediff.Line) bool { return l.Op == '+' })
+	added := linediff.Added(c.Base.Text, next.Text)
 	if len(added) == 0 {
 		return c.mayHaveEdited(next)
 	}
-	return slices.ContainsFunc(added, func(l linediff.Line) bool { return strings.Contains(string(c.Now.Text), l.Text) })
+	return slices.ContainsFunc(added, func(line string) bool { return strings.Contains(string(c.Now.Text), line) })
 }
 
 // mayHaveEdited reports whether the admin may have edited the very lines that next had changed. That
