@@ -32,7 +32,8 @@ linters:
         pure:
           files: ["**/corosyncconf/*.go", "**/ifupdown/*.go", "**/quorum/*.go", "**/internal/{howto,linediff,lists,secret,text}/*.go", "!$test"]
           list-mode: strict
-          allow: [$gostd, clusterctl/internal/howto, clusterctl/internal/linediff, clusterctl/internal/lists, clusterctl/internal/secret, clusterctl/internal/text]
+          allow: [$gostd, clusterctl/internal/howto, clusterctl/internal/linediff, clusterctl/internal/lists, clusterctl/internal/secret, clusterctl/internal/text,
+                  github.com/hbollon/go-edlib, github.com/rogpeppe/go-internal/diff, golang.org/x/text]
         cli:
           files: ["**/internal/cli/*.go"]
           deny:

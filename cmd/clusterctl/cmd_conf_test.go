@@ -75,7 +75,7 @@ func TestBadInputGetsAClearError(t *testing.T) {
 		{"a no-break space in a key", "totem {\n\u00a0version: 2\n}\n", 3, `conf:2:1: .* invisible character \(no-break space\)`},
 		{"a no-break space in a value", "totem {\n\tcluster_name: a\u00a0\n}\n", 3, `conf:2:17: .* invisible character \(no-break space\)`},
 		{"a byte order mark", "\ufefftotem {\n\tversion: 2\n}\n", 3, `conf:1:1: the file is encoded as UTF-8 with a byte order mark`},
-		{"UTF-16", "t\x00o\x00t\x00e\x00m\x00 \x00{\x00\n\x00", 3, `^error +\S+conf:1:1: the file is encoded as UTF-16`},
+		{"UTF-16", "\xff\xfet\x00o\x00t\x00e\x00m\x00 \x00{\x00\n\x00", 3, `^error +\S+conf:1:1: the file is encoded as UTF-16`},
 		{"one byte more than is read", strings.Repeat("#\n", maxConf/2) + "#", 1,
 			`conf is too large to be a valid corosync\.conf \(the limit is 1048576 bytes\)`},
 	}

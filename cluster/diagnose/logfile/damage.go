@@ -1,19 +1,15 @@
 package logfile
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
-	"errors"
 	"html"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/text"
 )
 
@@ -39,25 +35,6 @@ func (c *Collection) damageNotes() (notes []string) {
 		notes = append(notes, strings.Replace(sentence, "{files}", text.ShortList(c.damage[sentence]), 1))
 	}
 	return notes
-}
-
-// maxUTF16Size is stated in docs/logs.md. Such a file is decoded in memory.
-const maxUTF16Size = 8 << 20
-
-// asUTF8 decodes a file that begins with the byte order mark of UTF-16, as those that PowerShell writes do.
-func asUTF8(r *bufio.Reader) (*bufio.Reader, error) {
-	if mark, _ := r.Peek(2); string(mark) != "\xff\xfe" && string(mark) != "\xfe\xff" {
-		return r, nil
-	}
-	data, err := io.ReadAll(io.LimitReader(r, maxUTF16Size+1))
-	if err != nil {
-		return nil, err
-	}
-	text, savedAs := corosyncconf.Decode(data)
-	if savedAs == "" || len(data) > maxUTF16Size {
-		return nil, errors.New("the UTF-16 file is damaged or larger than 8 MiB; convert it with iconv -c -f UTF-16 -t UTF-8")
-	}
-	return bufio.NewReaderSize(bytes.NewReader(text), r.Size()), nil
 }
 
 var (

@@ -1,6 +1,7 @@
 package logfile
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -16,6 +17,9 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/text"
 	"clusterctl/internal/unpack"
@@ -27,6 +31,7 @@ type Files struct {
 	Conf       *corosyncconf.File // nil: there was none
 	OnlyPastes bool               // see PasteSize
 	named      []string           // the paths that the user has named, with slashes
+	text       *bufio.Reader      // the present file in UTF-8; an archive has many files, so they share it
 }
 
 // fileLimits are stated in docs/logs.md. Only a file made for that purpose unpacks to 500 times its size.
@@ -37,12 +42,13 @@ const (
 	PasteSize   = 8 << 10
 	MaxHosts    = 1000
 	maxConfSize = 1 << 20
+	bufferSize  = 256 << 10
 	mostNotes   = 10
 )
 
 // Read adds files to c. The path "-" is stdin. It fails if a path cannot be opened, or if the files exceed a limit.
 func (c *Collection) Read(ctx context.Context, paths []string, stdin io.Reader) (*Files, error) {
-	r := &Files{Collection: c, OnlyPastes: true}
+	r := &Files{Collection: c, OnlyPastes: true, text: bufio.NewReaderSize(nil, bufferSize)}
 	walker := &unpack.Walker{Limits: fileLimits, Visit: r.readFile, Failed: r.noteFailure}
 	for _, name := range paths {
 		var err error
@@ -75,14 +81,13 @@ func (r *Files) noteFailure(path string, err error) {
 // digestName matches the files in which crm report, crm_report and sos repeat some lines of the logs, out of their order.
 var digestName = regexp.MustCompile(`/(?:analysis\.txt|events\.txt|description\.txt|sos_commands/.*/systemctl_status[^/]*)$`)
 
-func (r *Files) readFile(f unpack.File) (err error) {
+func (r *Files) readFile(f unpack.File) error {
 	s := &scanner{Collection: r.Collection, path: f.Path, notAfter: f.Changed, isFound: !slices.Contains(r.named, f.Path)}
 	if s.isFound && digestName.MatchString(f.Path) {
 		return nil
 	}
-	if f.Reader, err = asUTF8(f.Reader); err != nil {
-		return err
-	}
+	r.text.Reset(transform.NewReader(f.Reader, unicode.BOMOverride(transform.Nop))) // PowerShell writes UTF-16
+	f.Reader = r.text
 	head, _ := f.Peek(PasteSize) // scan meets the error again
 	switch {
 	case bytes.HasPrefix(head, []byte("LPKSHHRH")):
@@ -109,11 +114,10 @@ func isBinary(head []byte) bool {
 
 // readConf keeps the corosync.conf with the highest version.
 func (r *Files) readConf(f unpack.File, isFound bool) error {
-	data, err := io.ReadAll(io.LimitReader(f, maxConfSize))
+	text, err := io.ReadAll(io.LimitReader(f, maxConfSize))
 	if err != nil {
 		return err
 	}
-	text, _ := corosyncconf.Decode(data)
 	isConf := bytes.Contains(text, []byte("totem")) || bytes.Contains(text, []byte("nodelist"))
 	if isFound && !isConf { // D-Bus and tmpfiles.d have files of such names too
 		return nil
