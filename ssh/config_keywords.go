@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/text"
 )
 
 // opensshKeywords are the keywords in OpenSSH's readconf.c, including the deprecated ones. The list is sorted.
@@ -56,20 +58,7 @@ var (
 // around the word, such as a colon or a no-break space, do not count.
 func resemblesBlockStart(key string) bool {
 	word := lowerCaseWord.FindString(key)
-	return isWithinOneTypo(word, "host") || isWithinOneTypo(word, "match") || hostAndName.MatchString(key)
-}
-
-// isWithinOneTypo reports whether a and b differ by at most one letter, or by two swapped neighbours.
-func isWithinOneTypo(a, b string) bool {
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-
-	isSwap := len(a) == 2 && b == a[1:]+a[:1]
-	return isSwap || max(len(a), len(b)) <= 1
+	return text.WordWithin(1, word, []string{"host", "match"}) != "" || hostAndName.MatchString(key)
 }
 
 // allowedValues returns the values of a keyword that a Dialer reads, or nil if they are not a fixed set.
