@@ -29,7 +29,6 @@ func Parse(name string, data []byte) (*File, error) {
 		r.checkSettings(f)
 	}
 	if len(r.mistakes) > 0 {
-		r.blameAccidents()
 		return nil, r.problems()
 	}
 	return f, nil

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/secret"
 	"clusterctl/internal/text"
 )
 
@@ -34,9 +35,8 @@ const (
 // no, 0700 and 1e3 keep their meaning. It collects all mistakes.
 type reader struct {
 	name     string
-	source   []byte // in UTF-8
-	keys     int    // how many were read
-	bytes    int    // of these keys and their values
+	keys     int // how many were read
+	bytes    int // of these keys and their values
 	mistakes []mistake
 }
 
@@ -100,10 +100,6 @@ func (r *reader) document(data []byte) *yaml.Node {
 		r.refuseAt(start, remedy, "expected a cluster file, but this is a corosync.conf file")
 		return nil
 	}
-	r.source = text
-	if r.refuseConflict() {
-		return nil
-	}
 	text = yamlDirective.ReplaceAll(text, []byte("$1#YAML"))
 	var root *yaml.Node
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
@@ -116,11 +112,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 		case errors.Is(err, io.EOF):
 			return root
 		case err != nil:
-			r.blameTemplates(func(int) bool { return true }) // the parser may stop lines after a placeholder
-			r.blameCodeFence()
-			if len(r.mistakes) == 0 {
-				r.refuseSyntax(err, text)
-			}
+			r.refuseSyntax(err, text)
 			return nil
 		case len(doc.Content) == 0 || isNull(doc.Content[0]):
 		case root != nil:
@@ -282,7 +274,7 @@ func (r *reader) text(e entry) (value string, ok bool) {
 	case n.Style&yaml.TaggedStyle != 0 && !slices.Contains([]string{"!!str", "!!int", "!!bool"}, n.ShortTag()):
 		r.refuse(n, howto.Step("Specify the value directly, without a tag"), "unsupported YAML tag %.40q for %.80s", n.Tag, e.name)
 	case placeholderFor(e.name).MatchString(n.Value):
-		r.mistakes = append(r.mistakes, unfilledTemplate(r.placeOf(n)))
+		r.refuse(n, howto.Step("Render the template first, then apply the resulting file"), "found an unexpanded template placeholder")
 	case !isPlainText(n.Value):
 		r.refuse(n, howto.Step("Put the value on a single line, and save the file as UTF-8"),
 			"the value of %.80s contains a control character, or leading or trailing whitespace", e.name)
@@ -290,6 +282,21 @@ func (r *reader) text(e entry) (value string, ok bool) {
 		return n.Value, true
 	}
 	return "", false
+}
+
+// These match what Jinja, Helm, Terraform, ERB and envsubst fill in, and what Helm writes for a value that it lacks.
+var (
+	bracedPlaceholder = regexp.MustCompile(`\{\{|\{%|[$%]\{|<%|<no value>|<nil>`)
+	anyPlaceholder    = regexp.MustCompile(bracedPlaceholder.String() + `|\$[A-Z_]{2}`)
+)
+
+// placeholderFor returns what shows that the value of a key is part of a template. Such a value is valid YAML, and would
+// end up in corosync.conf. A command may have variables of its own.
+func placeholderFor(key string) *regexp.Regexp {
+	if secret.IsCommandKey(key) {
+		return bracedPlaceholder
+	}
+	return anyPlaceholder
 }
 
 // isPlainText reports whether a text can be a value.
