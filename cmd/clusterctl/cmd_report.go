@@ -173,5 +173,5 @@ func writePage(file string, page []byte) (kept string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return kept, editfile.WritePrivate(file, page)
+	return kept, editfile.Write(file, page, 0o600)
 }

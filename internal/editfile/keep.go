@@ -26,7 +26,7 @@ func KeepCopy(path string) (string, error) {
 		err = os.Rename(name, free)
 	}
 	if err == nil {
-		err = WritePrivate(name, content)
+		err = Write(name, content, 0o600)
 	}
 	if err != nil {
 		return "", fmt.Errorf("failed to back up the existing file to %s: %w", name, err)

@@ -15,7 +15,7 @@ var ErrGroup = errors.New("cannot preserve the file's group")
 // Replace replaces the content old of a file by new in one step. Whoever reads the file
 // sees one or the other, even after a crash. Links are followed, and mode and owner stay. If
 // the content is no longer old, or the file would get another owner, it fails and changes
-// nothing.
+// nothing. Write cannot do that, because its library has no step before the rename.
 func Replace(path string, old, new []byte) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/model/machine"
+	"clusterctl/internal/editfile"
 	"clusterctl/ssh"
 )
 
@@ -62,30 +63,16 @@ func Save(c Folder, cluster string, names []string, endpoints []ssh.Endpoint, su
 		}
 		b.WriteString("\n" + block)
 	}
-	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
-		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
-	}
-	return replaceFile(c.Path(cluster), b.String())
+	return c.write(cluster, b.String())
 }
 
-// replaceFile writes a file so that a reader sees either the old or the new text.
-func replaceFile(path, text string) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
-	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
-	}
-	defer func() { _ = os.Remove(tmp.Name()) }() // the file is gone already if the rename succeeded
-	if _, err = tmp.WriteString(text); err == nil {
-		err = tmp.Sync()
-	}
-	if cerr := tmp.Close(); err == nil {
-		err = cerr
-	}
+func (c Folder) write(cluster, text string) error {
+	err := os.MkdirAll(c.Dir, 0o700)
 	if err == nil {
-		err = os.Rename(tmp.Name(), path)
+		err = editfile.Write(c.Path(cluster), []byte(text), 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", c.Path(cluster), err)
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package contacts
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,11 +12,7 @@ import (
 // Update adds Host blocks to the file of a cluster, and removes those of the nodes in left. Unlike Save, it keeps
 // what the admin has written. A file without write permission stays as it is.
 func Update(c Folder, cluster string, came []string, endpoints []ssh.Endpoint, left []string) error {
-	path, err := filepath.EvalSymlinks(c.Path(cluster))
-	if err != nil {
-		return err
-	}
-	if info, err := os.Stat(path); err != nil || info.Mode()&0o200 == 0 {
+	if info, err := os.Stat(c.Path(cluster)); err != nil || info.Mode()&0o200 == 0 {
 		return err
 	}
 	before, err := c.read(cluster)
@@ -43,7 +38,7 @@ func Update(c Folder, cluster string, came []string, endpoints []ssh.Endpoint, l
 	if text == before {
 		return nil
 	}
-	return replaceFile(path, text)
+	return c.write(cluster, text)
 }
 
 // configWords splits a line of an ssh_config. The keyword comes first, in lower case.

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/editfile"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
@@ -52,7 +53,10 @@ func CheckKeyFile(path string, force bool) error {
 // WriteKey writes a key to a file on this machine, with mode 0400. An existing
 // file becomes path.bak.
 func WriteKey(path string, key []byte) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), ".authkey-*") // mode 0600
+	err := setAside(path)
+	if err == nil {
+		err = editfile.Write(path, key, 0o400)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		remedy := howto.Step("Create the directory on this machine", howto.Local(ssh.Quote("mkdir", "-p", filepath.Dir(path))))
 		return problem.Problems{problem.New(problem.Error, problem.CodeFailed, "", remedy,
@@ -61,37 +65,18 @@ func WriteKey(path string, key []byte) error {
 	if err != nil {
 		return fmt.Errorf("cannot write the key: %w", err)
 	}
-	defer func() { _ = os.Remove(tmp.Name()) }() // after a success it no longer exists
-	if _, err = tmp.Write(key); err == nil {
-		err = tmp.Chmod(0o400)
-	}
-	if err == nil {
-		err = tmp.Sync()
-	}
-	if cerr := tmp.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = setAside(path)
-	}
-	if err == nil {
-		err = os.Rename(tmp.Name(), path)
-	}
-	if dir, derr := os.Open(filepath.Dir(path)); err == nil && derr == nil { // Windows cannot open directories
-		_ = dir.Sync()
-		_ = dir.Close()
-	}
-	if err != nil {
-		return fmt.Errorf("cannot write the key: %w", err)
-	}
 	return nil
 }
 
-// setAside makes path.bak of an existing file. path itself stays until it is
-// replaced.
+// setAside makes path.bak of an existing file. A regular file itself stays until it is replaced.
+// A link is moved, so that the key that it leads to is not overwritten.
 func setAside(path string) error {
-	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+	info, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil
+	case err == nil && info.Mode()&fs.ModeSymlink != 0:
+		return os.Rename(path, path+".bak")
 	}
 	if err := os.Remove(path + ".bak"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

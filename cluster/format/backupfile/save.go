@@ -88,5 +88,5 @@ func (rs Recipients) Save(path string, archive []byte, tag Tag) (kept string, er
 	if err != nil {
 		return "", err
 	}
-	return kept, editfile.WritePrivate(path, encrypted)
+	return kept, editfile.Write(path, encrypted, 0o600)
 }

@@ -10,12 +10,12 @@ import (
 	"clusterctl/internal/editfile"
 )
 
-func TestWritePrivateReplacesAFileThatOthersCouldRead(t *testing.T) {
+func TestWriteReplacesAFileThatOthersCouldRead(t *testing.T) {
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "file"), filepath.Join(dir, "link")
 	for _, err := range []error{
 		os.WriteFile(file, []byte("old"), 0o644), os.Symlink("file", link),
-		editfile.CheckWritable(link), editfile.WritePrivate(link, []byte("new")),
+		editfile.CheckWritable(link), editfile.Write(link, []byte("new"), 0o600),
 	} {
 		if err != nil {
 			t.Fatal(err)
