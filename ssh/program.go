@@ -13,12 +13,7 @@ type Program struct {
 	p *process
 	r *bufio.Reader
 
-	// The pointer keeps Program comparable, which is part of the released API.
-	life *lifetime
-}
-
-// lifetime ends with Close. sshd does not close the channel of a program that hangs, so Read and Write cannot rely on that.
-type lifetime struct {
+	// open ends with Close. sshd does not close the channel of a program that hangs, so Read and Write cannot rely on that.
 	open context.Context
 	end  context.CancelCauseFunc
 }
@@ -29,7 +24,7 @@ func newProgram(ctx context.Context, p *process, script string, args []string, s
 		return nil, err
 	}
 	open, end := context.WithCancelCause(context.WithoutCancel(ctx))
-	return &Program{p: p, r: r, life: &lifetime{open: open, end: end}}, nil
+	return &Program{p: p, r: r, open: open, end: end}, nil
 }
 
 // Read reads what the program prints.
@@ -46,10 +41,10 @@ func (p *Program) Write(b []byte) (int, error) {
 
 // whileOpen waits for a read or a write, but only until Close is called.
 func (p *Program) whileOpen(transfer func() (int, error)) (int, error) {
-	if err := context.Cause(p.life.open); err != nil {
+	if err := context.Cause(p.open); err != nil {
 		return 0, err
 	}
-	return awaitResult(p.life.open, transfer, func(int) {})
+	return awaitResult(p.open, transfer, func(int) {})
 }
 
 // Stderr is the end of what it has written to standard error so far, a few KiB.
@@ -57,7 +52,7 @@ func (p *Program) Stderr() string { return p.p.stderr.String() }
 
 // Close ends the program's input, and any Read or Write. It does not wait for the program's end.
 func (p *Program) Close() error {
-	p.life.end(io.ErrClosedPipe)
+	p.end(io.ErrClosedPipe)
 	p.p.stdin.Close()
 	p.p.close()
 	return nil

@@ -20,14 +20,10 @@ type Filter struct {
 	base    string                // the chain at the hook, from which jumps lead to Chain; "": Chain itself
 	chains  []*packetfilter.Chain // those that base leads to
 
-	filterEntry
-	filterScope
+	Entry  *packetfilter.Entry `json:"-"` // the chain at the hook; nil if the rule stands alone
+	Peers  []netip.Addr        `json:"-"` // those that the rule blocks, if it blocks only some
+	Sample netip.Addr          `json:"-"` // one of the blocked peers, even if all are blocked
 }
-
-type (
-	filterEntry = packetfilter.Entry
-	filterScope = packetfilter.Scope
-)
 
 const policyDrop = packetfilter.PolicyDrop
 
@@ -46,7 +42,7 @@ func ParseFilter(out string) []Filter {
 		for _, drop := range packetfilter.Drops(entry) {
 			all = append(all, Filter{
 				Family: c.Family, Table: c.Table, Chain: drop.Chain, Hook: c.Hook, Rule: drop.Rule,
-				program: c.Program, base: c.Name, chains: reachable, filterEntry: entry,
+				program: c.Program, base: c.Name, chains: reachable, Entry: entry,
 			})
 		}
 	}
@@ -75,8 +71,8 @@ func (f Filter) Blocks(port int) bool {
 }
 
 func (f Filter) mayDrop(p packetfilter.Packet) bool {
-	entry, rule := f.filterEntry, packetfilter.Drop{Chain: f.Chain, Rule: f.Rule}
-	if f.chains == nil { // another program has made the Filter
+	entry, rule := f.Entry, packetfilter.Drop{Chain: f.Chain, Rule: f.Rule}
+	if entry == nil {
 		entry = packetfilter.SingleRule(f.Family, f.Hook, rule)
 	}
 	return p.MayBeDroppedBy(entry, rule)

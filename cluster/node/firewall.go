@@ -22,7 +22,7 @@ type Opening struct {
 // OpeningFor returns how to let UDP packets to the ports from..to through the filter.
 // device is the interface by which they arrive or leave; "" stands for any.
 func (f Filter) OpeningFor(from, to int, device string) Opening {
-	peers := packetfilter.PeersOf(f.filterScope)
+	peers := f.Peers
 	list := joinAddresses(peers)
 	switch {
 	case f.Table == "firewalld" && packetfilter.IsOutgoing(f.Hook): // zones only filter incoming packets
@@ -136,8 +136,7 @@ func (f Filter) openUfw(ports, device string, peers []netip.Addr) Opening {
 
 // zoneOf is the firewalld zone of the packets that arrive by an interface; "" stands for the default zone.
 func (f Filter) zoneOf(device string) string {
-	peer := packetfilter.SampleOf(f.filterScope)
-	return packetfilter.Packet{From: peer, To: peer, Device: device}.Zone(packetfilter.EntryOf(f))
+	return packetfilter.Packet{From: f.Sample, To: f.Sample, Device: device}.Zone(f.Entry)
 }
 
 // hasChainNamed reports whether the filter belongs to the program whose chains have part in their names. A policy belongs to

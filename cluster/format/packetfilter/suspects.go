@@ -4,11 +4,7 @@ import "slices"
 
 // MayBeDroppedBy reports whether a rule drops the packet for some of the addresses and interfaces that it leaves open.
 // A rule with a condition that is not modelled is no suspect, and neither is one that follows a rule which may accept the packet.
-func (p Packet) MayBeDroppedBy(e Entry, rule Drop) bool {
-	if e.hooked == nil {
-		return false
-	}
-
+func (p Packet) MayBeDroppedBy(e *Entry, rule Drop) bool {
 	// A caller asks about each rule in turn, and there can be thousands.
 	f, isKnown := e.fates.Load(p)
 	if !isKnown {
@@ -19,7 +15,7 @@ func (p Packet) MayBeDroppedBy(e Entry, rule Drop) bool {
 }
 
 // SingleRule returns the entry of a chain that has only one rule, or PolicyDrop.
-func SingleRule(family, hook string, rule Drop) Entry {
+func SingleRule(family, hook string, rule Drop) *Entry {
 	c := &Chain{Family: family, Name: rule.Chain, Hook: hook, Rules: []string{rule.Rule}}
 	if rule.Rule == PolicyDrop {
 		c.Policy, c.Rules = "drop", nil
@@ -28,17 +24,13 @@ func SingleRule(family, hook string, rule Drop) Entry {
 }
 
 // Reachable returns the chain of an entry, and then those that its jumps lead to.
-func Reachable(e Entry) []*Chain {
-	if e.hooked == nil {
-		return nil
-	}
-
+func Reachable(e *Entry) []*Chain {
 	found, seen := []*Chain{e.hooked}, map[*Chain]bool{e.hooked: true}
 	for i := 0; i < len(found); i++ {
 		for _, line := range found[i].Rules {
 			for _, rule := range Expand(line) {
 				_, to := Verdict(rule)
-				if next := findTarget(*e.chains, found[i], to); next != nil && !seen[next] {
+				if next := findTarget(e.chains, found[i], to); next != nil && !seen[next] {
 					found, seen[next] = append(found, next), true
 				}
 			}
@@ -48,7 +40,7 @@ func Reachable(e Entry) []*Chain {
 }
 
 // Drops returns the rules behind an entry that drop or reject any packets.
-func Drops(e Entry) []Drop {
+func Drops(e *Entry) []Drop {
 	drops := func(rule string) bool {
 		does, _ := Verdict(rule)
 		return does == "drop" || does == "reject"

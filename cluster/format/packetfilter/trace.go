@@ -28,27 +28,21 @@ type Packet struct {
 	NeedsCertainAccept bool
 }
 
-// Entry is a chain at a hook, with the rule set that it belongs to. It exports nothing, so that a released type can embed
-// it without adding to the API.
+// Entry is a chain at a hook, with the rule set that it belongs to.
 type Entry struct {
 	hooked *Chain
-	chains *[]*Chain // a pointer keeps entries comparable
-	fates  *sync.Map // by Packet
+	chains []*Chain
+	fates  sync.Map // by Packet
 }
 
 // NewEntry returns the entry for one of the chains.
-func NewEntry(hooked *Chain, chains []*Chain) Entry { return Entry{hooked, &chains, &sync.Map{}} }
-
-// EntryOf returns the Entry that a value embeds.
-func EntryOf(holder interface{ embedded() Entry }) Entry { return holder.embedded() }
-
-func (e Entry) embedded() Entry { return e }
+func NewEntry(hooked *Chain, chains []*Chain) *Entry { return &Entry{hooked: hooked, chains: chains} }
 
 // Drop is a rule that drops or rejects a packet.
 type Drop struct{ Chain, Rule string }
 
 // Trace returns the rule that drops the packet, or nil if the packet may get through.
-func (p Packet) Trace(e Entry) *Drop {
+func (p Packet) Trace(e *Entry) *Drop {
 	if f := p.fateAt(e); !f.mayPass && !f.mayReturn {
 		return f.drop
 	}
@@ -56,15 +50,15 @@ func (p Packet) Trace(e Entry) *Drop {
 }
 
 // fateAt returns what may become of the packet in the chain at a hook, including its policy.
-func (p Packet) fateAt(e Entry) fate {
-	if e.hooked == nil || !p.enters(e.hooked) {
+func (p Packet) fateAt(e *Entry) fate {
+	if e == nil || !p.enters(e.hooked) {
 		return fate{mayPass: true}
 	}
-	if e.hooked.precedesTracking || slices.ContainsFunc(*e.chains, p.mayBeUntrackedBy) {
+	if e.hooked.precedesTracking || slices.ContainsFunc(e.chains, p.mayBeUntrackedBy) {
 		p.State = ""
 	}
 
-	t := tracer{packet: p, chains: *e.chains, fates: map[*Chain]fate{}}
+	t := tracer{packet: p, chains: e.chains, fates: map[*Chain]fate{}}
 	f := t.follow(e.hooked)
 	if !f.mayPass && f.mayReturn && e.hooked.Policy == "drop" {
 		f.mayReturn, f.drop = false, &Drop{e.hooked.Name, PolicyDrop}
@@ -189,12 +183,12 @@ var zoneChain = regexp.MustCompile(`^filter_IN_([A-Za-z0-9_-]+)$`)
 
 // Zone returns the zone of firewalld that gets the packet, or "" if that is not known. firewalld chooses it by the source
 // address or the interface, in filter_INPUT_ZONES or, since version 2, in filter_INPUT_POLICIES.
-func (p Packet) Zone(e Entry) string {
-	if e.chains == nil {
+func (p Packet) Zone(e *Entry) string {
+	if e == nil {
 		return ""
 	}
 
-	for _, c := range *e.chains {
+	for _, c := range e.chains {
 		if c.Table != "firewalld" || !strings.HasPrefix(c.Name, "filter_INPUT_") {
 			continue
 		}

@@ -59,10 +59,10 @@ func (t Traffic) BlockedBy(own Endpoint, peers []Endpoint) []Block {
 			continue
 		}
 		block := Block{Filter: f}
-		packetfilter.SetSample(&block.Filter, addresses[i][0])
+		block.Filter.Sample = addresses[i][0]
 		if len(names[i]) < t.PeerCount {
 			block.Peers = names[i]
-			packetfilter.LimitTo(&block.Filter, addresses[i])
+			block.Filter.Peers = addresses[i]
 		}
 		blocks = append(blocks, block)
 	}
@@ -111,13 +111,12 @@ func (e Endpoint) device(peer netip.Addr) string {
 // droppingFilters returns the indexes of the filters that drop a packet.
 func droppingFilters(filters []node.Filter, packet packetfilter.Packet) []int {
 	var dropping []int
-	drops := map[packetfilter.Entry]*packetfilter.Drop{}
+	drops := map[*packetfilter.Entry]*packetfilter.Drop{}
 	for i, f := range filters {
-		entry := packetfilter.EntryOf(f)
-		if _, isTraced := drops[entry]; !isTraced {
-			drops[entry] = packet.Trace(entry)
+		if _, isTraced := drops[f.Entry]; !isTraced {
+			drops[f.Entry] = packet.Trace(f.Entry)
 		}
-		if drop := drops[entry]; drop != nil && f.Chain == drop.Chain && f.Rule == drop.Rule {
+		if drop := drops[f.Entry]; drop != nil && f.Chain == drop.Chain && f.Rule == drop.Rule {
 			dropping = append(dropping, i)
 		}
 	}
