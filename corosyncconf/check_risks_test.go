@@ -199,7 +199,7 @@ func TestWhatIsMissingIsNotSaidOfAHalfFile(t *testing.T) {
 		strings.Replace(twoNodes, "\t}\n", "", 1) + "quorum {\n}\n": missing + "nodelist is missing before line 12, where quorum begins.",
 	} {
 		f, _ := corosyncconf.Parse("", []byte(text))
-		for _, r := range corosyncconf.Releases() {
+		for _, r := range releases {
 			for _, x := range f.Check(corosyncconf.Target{Release: r}) {
 				if x.Code != corosyncconf.CodeSyntax || !strings.HasPrefix(x.Remedy, remedy) {
 					t.Errorf("%q: %s: %s; %s", text, x.Code, x.Message, x.Remedy)

@@ -15,6 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
+var releases = []corosyncconf.Release{corosyncconf.V24, corosyncconf.V30, corosyncconf.V31}
+
 // found returns the findings of a text as "code severity line:col refused_by",
 // with a suffix where a string should be in the message or remedy.
 func found(t *testing.T, text string, release corosyncconf.Release) []string {
@@ -179,7 +181,7 @@ func TestTheTableOfKeysIsSound(t *testing.T) {
 		case k.Type == corosyncconf.Number && k.Max == 0:
 			t.Errorf("%s is a number without a range", name)
 		}
-		for _, r := range corosyncconf.Releases() {
+		for _, r := range releases {
 			if d := k.DefaultIn(r); d != "" && k.KnownIn(r) && k.Type == corosyncconf.Choice && !slices.Contains(k.ValuesIn(r), d) && d != "0" {
 				t.Errorf("%s: default %q of %s is none of %q", name, d, r, k.Values)
 			}

@@ -292,7 +292,7 @@ func TestCompareNamesWhatCmapShows(t *testing.T) {
 // Every key that a release has gets from Compare what the table says, where no
 // circumstance makes it another.
 func TestCompareGoesByTheTable(t *testing.T) {
-	for _, r := range corosyncconf.Releases() {
+	for _, r := range releases {
 		for _, k := range corosyncconf.Keys() {
 			if !k.KnownIn(r) || k.Transports != nil && !slices.Contains(k.Transports, "knet") || strings.ContainsRune(k.Name, '*') ||
 				slices.Contains([]string{"totem.interface", "totem.interface.member", "nodelist.node", "logging.logger_subsys", "logging.logging_daemon", "uidgid"}, k.Section) {
@@ -328,7 +328,7 @@ func FuzzCompare(f *testing.F) {
 	f.Fuzz(func(t *testing.T, a, b string) {
 		old, _ := corosyncconf.Parse("", []byte(a))
 		new, _ := corosyncconf.Parse("", []byte(b))
-		for _, r := range corosyncconf.Releases() {
+		for _, r := range releases {
 			if changes := corosyncconf.Compare(old, old.Clone(), r); changes != nil {
 				t.Errorf("with itself: %+v", changes)
 			}

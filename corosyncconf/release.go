@@ -54,9 +54,6 @@ func (t Target) corosyncVersion() version {
 	return newest
 }
 
-// Releases returns all releases, oldest first.
-func Releases() []Release { return []Release{V24, V30, V31} }
-
 // String returns the release as corosync numbers it: "3.1".
 func (r Release) String() string { return releaseNames[r] }
 

@@ -22,7 +22,7 @@ func TestTheKeyIsNeverPrinted(t *testing.T) {
 		for _, text := range []string{"totem {\n" + line + "\n}\n", "totem { " + line + " }\n", "totem {\n" + line} {
 			f, err := corosyncconf.Parse("", []byte(text))
 			said := fmt.Sprint(err)
-			for _, r := range corosyncconf.Releases() {
+			for _, r := range releases {
 				said += fmt.Sprint(f.Check(corosyncconf.Target{Release: r, PVE: true}))
 			}
 			other, _ := corosyncconf.Parse("", []byte("totem {\n}\n"))
@@ -62,7 +62,7 @@ func FuzzTheKeyIsNotPrinted(f *testing.F) {
 		const key = "hunter2zq"
 		file, err := corosyncconf.Parse("", []byte(above+"\nkey: "+key+"\n"+below))
 		said := fmt.Sprint(err)
-		for _, r := range corosyncconf.Releases() {
+		for _, r := range releases {
 			said += fmt.Sprint(file.Check(corosyncconf.Target{Release: r, PVE: true}))
 		}
 		said += fmt.Sprint(corosyncconf.Compare(file, corosyncconf.New(""), corosyncconf.V31))

@@ -214,8 +214,8 @@ func TestWithoutAUserAHostThatWantsAPasswordIsNamed(t *testing.T) {
 	write(t, file, "IdentityAgent none\n")
 	_, err := newDialer(t, ssh.Options{ConfigFiles: []string{file}}, servers...).Dial(t.Context(), targets[0])
 	e := dialError(t, err, ssh.StageAuth)
-	if !errors.Is(err, ssh.ErrAuth) || !strings.Contains(err.Error()+e.Remedy(), "password") || !strings.Contains(e.Remedy(), "terminal") {
-		t.Errorf("error %v with remedy %q", err, e.Remedy())
+	if !errors.Is(err, ssh.ErrAuth) || !strings.Contains(err.Error()+e.HowTo().String(), "password") || !strings.Contains(e.HowTo().String(), "terminal") {
+		t.Errorf("error %v with remedy %q", err, e.HowTo().String())
 	}
 }
 
@@ -253,8 +253,8 @@ func TestARefusedLoginIsNotRepeated(t *testing.T) {
 		server := sshtest.New(t, sshtest.Config{Greeting: "Not allowed at this time\r\n"})
 		_, err := newDialer(t, ssh.Options{Identities: []string{key}}, server).Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{server.Addr()}})
 		e := dialError(t, err, ssh.StageHandshake)
-		if server.Connections() != 1 || !strings.Contains(err.Error(), "PerSourcePenalties") || !strings.Contains(e.Remedy(), "Wait") {
-			t.Errorf("%d connections, error %v with remedy %q", server.Connections(), err, e.Remedy())
+		if server.Connections() != 1 || !strings.Contains(err.Error(), "PerSourcePenalties") || !strings.Contains(e.HowTo().String(), "Wait") {
+			t.Errorf("%d connections, error %v with remedy %q", server.Connections(), err, e.HowTo().String())
 		}
 	})
 }

@@ -180,8 +180,8 @@ func TestKeysThatWereAskedForComeFirst(t *testing.T) {
 
 	last := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{held[6].PublicKey()}, MaxAuth: 6})
 	e := dialError(t, logIn(t, last, socket, "", ssh.Options{}), ssh.StageAuth)
-	if !errors.Is(e, ssh.ErrAuth) || !strings.Contains(e.Remedy(), "only allows 6 attempts") {
-		t.Errorf("error %v with remedy %q, want one about too many keys", e, e.Remedy())
+	if !errors.Is(e, ssh.ErrAuth) || !strings.Contains(e.HowTo().String(), "only allows 6 attempts") {
+		t.Errorf("error %v with remedy %q, want one about too many keys", e, e.HowTo().String())
 	}
 
 	file := filepath.Join(t.TempDir(), "config")
@@ -216,7 +216,7 @@ func TestARefusedLoginSuggestsRootUnlessAUserWasNamed(t *testing.T) {
 			d := newDialer(t, ssh.Options{ConfigFiles: []string{file}, Login: tt.login}, server)
 			ssh.SetLocalUser(d, tt.local)
 			_, err := d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{tt.prefix + server.Addr()}})
-			remedy := dialError(t, err, ssh.StageAuth).Remedy()
+			remedy := dialError(t, err, ssh.StageAuth).HowTo().String()
 			suggests := strings.Contains(remedy, "-H root@"+server.Addr()) && strings.Contains(remedy, "--sudo")
 			if suggests != tt.suggests || !errors.Is(err, ssh.ErrAuth) || !strings.Contains(remedy, "ssh-copy-id") {
 				t.Errorf("error %v with remedy %q", err, remedy)
@@ -246,8 +246,8 @@ func TestARefusedLoginNamesUnusableKeysAndLogsTheOfferedOnes(t *testing.T) {
 	if want := fmt.Sprintf("offered=%q", key+", agent's laptop"); !strings.Contains(log.String(), want) {
 		t.Errorf("the log lacks %s:\n%s", want, &log)
 	}
-	if !errors.Is(err, ssh.ErrAuth) || !strings.Contains(e.Remedy(), "admin") {
-		t.Errorf("error %v with remedy %q", err, e.Remedy())
+	if !errors.Is(err, ssh.ErrAuth) || !strings.Contains(e.HowTo().String(), "admin") {
+		t.Errorf("error %v with remedy %q", err, e.HowTo().String())
 	}
 }
 

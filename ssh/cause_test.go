@@ -88,7 +88,7 @@ func TestAnAnswerAtAnotherAddressDoesNotHideADeadNode(t *testing.T) {
 		{Target: "n3", Address: "192.0.2.3:22", Stage: StageTCP, Err: ErrTimeout},
 		{Target: "n3", Address: "root@10.0.0.3:22", Stage: StageAuth, Err: ErrAuth},
 	})
-	if want := "cannot connect to 192.0.2.3 port 22: connection timed out"; !strings.Contains(got.Remedy(), want) {
-		t.Errorf("the remedy lacks %q: %s", want, got.Remedy())
+	if want := "cannot connect to 192.0.2.3 port 22: connection timed out"; !strings.Contains(got.HowTo().String(), want) {
+		t.Errorf("the remedy lacks %q: %s", want, got.HowTo().String())
 	}
 }

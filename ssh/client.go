@@ -18,7 +18,6 @@ import (
 
 // Host is a machine on which shells can be opened: a *Client, or Local.
 type Host interface {
-	Name() string
 	Shell(ctx context.Context) (*Shell, error)
 	Program(ctx context.Context, script string, args ...string) (*Program, error)
 	Close() error
@@ -119,9 +118,6 @@ func repeatEvery(every time.Duration, f func() bool) *time.Timer {
 	})
 	return t
 }
-
-// Name returns the target's name.
-func (c *Client) Name() string { return c.name }
 
 // Address returns user@host:port of the address that won the dial.
 func (c *Client) Address() string { return c.address }

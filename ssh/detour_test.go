@@ -111,8 +111,8 @@ func TestAJumpHostThatForbidsForwardingIsNamed(t *testing.T) {
 	_, err := d.Dial(t.Context(), ssh.Target{Name: "n1", OnlyDetours: true, Detours: func(context.Context) []ssh.Detour {
 		return []ssh.Detour{{Jump: jump.Addr(), Host: "127.0.0.1", Login: jump.Addr()}}
 	}})
-	if e := dialError(t, err, ssh.StageJump); !strings.Contains(e.Remedy(), "AllowTcpForwarding") {
-		t.Errorf("%v; %s", e, e.Remedy())
+	if e := dialError(t, err, ssh.StageJump); !strings.Contains(e.HowTo().String(), "AllowTcpForwarding") {
+		t.Errorf("%v; %s", e, e.HowTo().String())
 	}
 }
 
@@ -126,7 +126,7 @@ func TestAHostThatIsOffIsNotBlamedOnTheJumpHost(t *testing.T) {
 	_, err = d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{off.Addr()}, Detours: func(context.Context) []ssh.Detour {
 		return []ssh.Detour{{Jump: jump.Addr(), Host: "127.0.0.1", Login: off.Addr()}}
 	}})
-	remedy := dialError(t, err, ssh.StageTCP).Remedy()
+	remedy := dialError(t, err, ssh.StageTCP).HowTo().String()
 	if !strings.HasPrefix(remedy, "Check that the host is up") || !strings.Contains(remedy, "AllowTcpForwarding") {
 		t.Error(remedy)
 	}

@@ -104,8 +104,8 @@ func TestCallersShareOneConnection(t *testing.T) {
 	if n := server.Connections(); n != 1 {
 		t.Errorf("%d connections, want 1", n)
 	}
-	if want := "admin@" + server.Addr(); clients[0].Name() != "n1" || clients[0].Address() != want {
-		t.Errorf("name %s, address %s, want n1, %s", clients[0].Name(), clients[0].Address(), want)
+	if want := "admin@" + server.Addr(); clients[0].Address() != want {
+		t.Errorf("address %s, want %s", clients[0].Address(), want)
 	}
 }
 
@@ -360,8 +360,8 @@ func TestAConnectionThatSshdDropsIsTriedAgain(t *testing.T) {
 	t.Run("not for ever", func(t *testing.T) {
 		d, server := connected(t, sshtest.Config{DropFirst: 1000}, ssh.Options{})
 		_, err := d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{server.Addr()}})
-		if e := dialError(t, err, ssh.StageHandshake); !strings.Contains(e.Remedy(), "MaxStartups") {
-			t.Errorf("remedy %q", e.Remedy())
+		if e := dialError(t, err, ssh.StageHandshake); !strings.Contains(e.HowTo().String(), "MaxStartups") {
+			t.Errorf("remedy %q", e.HowTo().String())
 		}
 	})
 	t.Run("but not after a host key that is unknown", func(t *testing.T) {
@@ -480,8 +480,8 @@ func TestJump(t *testing.T) {
 		d := newDialer(t, ssh.Options{Jump: first.Addr()}, first, server) // without a key
 		_, err := d.Dial(t.Context(), target)
 		e := dialError(t, err, ssh.StageJump)
-		if e.Address != first.Addr() || !errors.Is(err, ssh.ErrAuth) || !strings.Contains(e.Remedy(), "-i") {
-			t.Errorf("error %v with remedy %q", err, e.Remedy())
+		if e.Address != first.Addr() || !errors.Is(err, ssh.ErrAuth) || !strings.Contains(e.HowTo().String(), "-i") {
+			t.Errorf("error %v with remedy %q", err, e.HowTo().String())
 		}
 	})
 	t.Run("a jump host that does not forward", func(t *testing.T) {

@@ -153,11 +153,7 @@ func (e *DialError) HasAnswered() bool {
 	return slices.ContainsFunc(e.Others, (*DialError).HasAnswered)
 }
 
-// Remedy says what to do about it, in full sentences with their commands on indented lines. It is "" when there is nothing to
-// say that the message does not.
-func (e *DialError) Remedy() string { return e.HowTo().String() }
-
-// HowTo is Remedy as a value.
+// HowTo says what to do about it. It is howto.None when there is nothing to say that the message does not.
 func (e *DialError) HowTo() howto.Remedy {
 	if e.preferred == nil {
 		return e.remedyForCause()
@@ -194,7 +190,6 @@ type remedyError struct {
 	remedy howto.Remedy
 }
 
-func (h *remedyError) Remedy() string      { return h.remedy.String() }
 func (h *remedyError) HowTo() howto.Remedy { return h.remedy }
 func (h *remedyError) Unwrap() error       { return h.error }
 

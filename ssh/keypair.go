@@ -21,12 +21,9 @@ type KeyPair struct {
 	Public  string // as in authorized_keys, without a comment
 }
 
-// NewKeyPair makes an Ed25519 key.
-func NewKeyPair() (KeyPair, error) { return NewKeyPairOfType(gossh.KeyAlgoED25519) }
-
-// NewKeyPairOfType makes a key of type ssh-ed25519, ecdsa-sha2-nistp256, ecdsa-sha2-nistp384, ecdsa-sha2-nistp521 or
+// NewKeyPair makes a key of type ssh-ed25519, ecdsa-sha2-nistp256, ecdsa-sha2-nistp384, ecdsa-sha2-nistp521 or
 // ssh-rsa (3072 bits).
-func NewKeyPairOfType(keyType string) (KeyPair, error) {
+func NewKeyPair(keyType string) (KeyPair, error) {
 	private, err := generateKey(keyType)
 	if err != nil {
 		return KeyPair{}, fmt.Errorf("failed to generate an SSH key: %w", err)

@@ -11,7 +11,7 @@ import (
 
 // The private key belongs to the public one, also with its text on one line.
 func TestNewKeyPair(t *testing.T) {
-	key, err := ssh.NewKeyPair()
+	key, err := ssh.NewKeyPair(gossh.KeyAlgoED25519)
 	if err != nil {
 		t.Fatal(err)
 	}

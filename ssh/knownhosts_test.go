@@ -88,8 +88,8 @@ func TestAnUnknownHostKeyIsRefused(t *testing.T) {
 		}
 	}
 	for _, want := range []string{"ssh_host_ed25519_key.pub", "--accept-new-host-keys", strings.TrimSpace(server.KnownHosts())} {
-		if !strings.Contains(e.Remedy(), want) {
-			t.Errorf("remedy %s\nlacks %q", e.Remedy(), want)
+		if !strings.Contains(e.HowTo().String(), want) {
+			t.Errorf("remedy %s\nlacks %q", e.HowTo().String(), want)
 		}
 	}
 	if !errors.Is(err, ssh.ErrUnknownHostKey) || errors.Is(err, ssh.ErrHostKeyChanged) {
@@ -118,8 +118,8 @@ func TestAcceptNew(t *testing.T) {
 	changed, _ := os.ReadFile(known)
 	_, err = newDialer(t, ssh.Options{KnownHosts: files, AcceptNew: true}).Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{server.Addr()}})
 	e := dialError(t, err, ssh.StageHostKey)
-	if !errors.Is(err, ssh.ErrHostKeyChanged) || !strings.Contains(err.Error(), known+":1") || !strings.Contains(e.Remedy(), "ssh-keygen -R") {
-		t.Errorf("error %v with remedy %q, want ErrHostKeyChanged with file and line", err, e.Remedy())
+	if !errors.Is(err, ssh.ErrHostKeyChanged) || !strings.Contains(err.Error(), known+":1") || !strings.Contains(e.HowTo().String(), "ssh-keygen -R") {
+		t.Errorf("error %v with remedy %q, want ErrHostKeyChanged with file and line", err, e.HowTo().String())
 	}
 	if after, _ := os.ReadFile(known); string(after) != string(changed) {
 		t.Errorf("known_hosts was changed to %q", after)

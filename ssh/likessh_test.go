@@ -81,9 +81,9 @@ func TestWithoutSSHASettingIsNamedThatOnlySSHCanEvaluate(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	_, err := b.byDialer(t, ssh.Options{ConfigFiles: []string{config}})
 	e := dialError(t, err, ssh.StageResolve)
-	if !strings.Contains(err.Error(), config+":1: Match exec") || !strings.Contains(e.Remedy(), "Install the OpenSSH client") ||
+	if !strings.Contains(err.Error(), config+":1: Match exec") || !strings.Contains(e.HowTo().String(), "Install the OpenSSH client") ||
 		b.one.Connections()+b.other.Connections() > 0 {
-		t.Errorf("error %v with remedy %q", err, e.Remedy())
+		t.Errorf("error %v with remedy %q", err, e.HowTo().String())
 	}
 }
 
@@ -170,8 +170,8 @@ func TestAnOldServer(t *testing.T) {
 	old := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}, Algorithms: gossh.Config{KeyExchanges: []string{gossh.InsecureKeyExchangeDH1SHA1}}})
 	e := dialError(t, logIn(t, old, "", "", ssh.Options{Identities: []string{key}}), ssh.StageHandshake)
 	const setting = "KexAlgorithms +diffie-hellman-group1-sha1"
-	if !strings.Contains(e.Remedy(), setting) {
-		t.Errorf("error %v with remedy %q, want one with %q", e, e.Remedy(), setting)
+	if !strings.Contains(e.HowTo().String(), setting) {
+		t.Errorf("error %v with remedy %q, want one with %q", e, e.HowTo().String(), setting)
 	}
 	if err := logIn(t, old, "", setting, ssh.Options{Identities: []string{key}}); err != nil {
 		t.Error(err)

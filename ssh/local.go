@@ -31,8 +31,6 @@ type local struct {
 	dialer *Dialer // who asks for sudo's password; may be nil
 }
 
-func (l *local) Name() string { return l.name }
-
 func (l *local) Close() error { return nil }
 
 func (l *local) Shell(ctx context.Context) (s *Shell, err error) {

@@ -22,8 +22,6 @@ type peer struct {
 	taken sync.Once
 }
 
-func (p *peer) Name() string { return p.name }
-
 func (p *peer) Close() error { return errors.Join(p.out.Close(), p.in.Close()) }
 
 func (p *peer) Shell(ctx context.Context) (s *Shell, err error) {

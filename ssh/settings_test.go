@@ -133,8 +133,8 @@ func TestARefusedLoginNamesWhatOnlySSHCanDo(t *testing.T) {
 		"ControlPath none":               "",
 	} {
 		e := dialError(t, logIn(t, sshtest.New(t, sshtest.Config{}), "", config, ssh.Options{}), ssh.StageAuth)
-		if !strings.Contains(e.Remedy(), want) || want == "" && strings.Contains(e.Remedy(), "--ssh") {
-			t.Errorf("%s: error %v with remedy %q", config, e, e.Remedy())
+		if !strings.Contains(e.HowTo().String(), want) || want == "" && strings.Contains(e.HowTo().String(), "--ssh") {
+			t.Errorf("%s: error %v with remedy %q", config, e, e.HowTo().String())
 		}
 	}
 }

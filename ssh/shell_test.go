@@ -490,7 +490,7 @@ func TestAHostOnWhichNoShellStarts(t *testing.T) {
 			d, server := connected(t, tt.config, tt.opts)
 			_, err := dial(t, d, server).Shell(t.Context())
 			failure, ok := errors.AsType[*ssh.DialError](err)
-			if !ok || failure.Stage != ssh.StageShell || !strings.Contains(err.Error(), tt.want) || !strings.Contains(failure.Remedy(), tt.remedy) {
+			if !ok || failure.Stage != ssh.StageShell || !strings.Contains(err.Error(), tt.want) || !strings.Contains(failure.HowTo().String(), tt.remedy) {
 				t.Errorf("error %v, want one with %q", err, tt.want)
 			}
 		})

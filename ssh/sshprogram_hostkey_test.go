@@ -40,8 +40,8 @@ func TestTheProgramSSHTellsARejectedHostKeyFromAnUnknownOne(t *testing.T) {
 			if !errors.Is(err, tt.want) || errors.Is(err, tt.not) || !strings.Contains(err.Error(), tt.message) {
 				t.Errorf("error %q, want %q with %q", err, tt.want, tt.message)
 			}
-			if !strings.Contains(failure.Remedy(), tt.remedy) {
-				t.Errorf("the remedy lacks %q:\n%s", tt.remedy, failure.Remedy())
+			if !strings.Contains(failure.HowTo().String(), tt.remedy) {
+				t.Errorf("the remedy lacks %q:\n%s", tt.remedy, failure.HowTo().String())
 			}
 		})
 	}

@@ -218,7 +218,7 @@ func keyWhere(k corosyncconf.Key) string {
 // something else.
 func byRelease(k corosyncconf.Key, of func(corosyncconf.Key, corosyncconf.Release) string) string {
 	text, last := "", ""
-	for _, r := range slices.Backward(corosyncconf.Releases()) {
+	for _, r := range []corosyncconf.Release{corosyncconf.V31, corosyncconf.V30, corosyncconf.V24} {
 		switch now := of(k, r); {
 		case !k.KnownIn(r) || now == last:
 			continue

@@ -36,18 +36,6 @@ func (s *Streams) Confirm(ctx context.Context, question string) (bool, error) {
 	return answer == "y" || answer == "yes", nil
 }
 
-// Password asks for a secret on the terminal, which does not show it. Without a terminal it
-// returns ErrNotTerminal. If ctx ends first, the terminal is set back to what it was before.
-func (s *Streams) Password(ctx context.Context, prompt string) ([]byte, error) {
-	s.asking.Lock()
-	defer s.asking.Unlock()
-	secret, err := s.readPassword(ctx, prompt)
-	if err != nil {
-		return nil, fmt.Errorf("cannot prompt for a password: %w", err)
-	}
-	return secret, nil
-}
-
 func (s *Streams) readPassword(ctx context.Context, prompt string) ([]byte, error) {
 	in, ok := s.In.(*os.File)
 	if !ok {

@@ -159,11 +159,11 @@ func addInsteadRemedy() howto.Remedy {
 // clusterctl that the host will run. After an error, the caller must call End.
 func Begin(ctx context.Context, i *Invitation, logins Logins, nodes map[string]node.Node, p *netcheck.Program) (string, error) {
 	host, others := logins.host, logins.others
-	forHost, err := ssh.NewKeyPairOfType(logins.keyType)
+	forHost, err := ssh.NewKeyPair(logins.keyType)
 	if err != nil {
 		return "", err
 	}
-	forGuest, err := ssh.NewKeyPairOfType(logins.keyType)
+	forGuest, err := ssh.NewKeyPair(logins.keyType)
 	if err != nil {
 		return "", err
 	}

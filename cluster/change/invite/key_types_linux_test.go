@@ -45,7 +45,7 @@ done
 
 func TestEveryKeyTypeCanBeGenerated(t *testing.T) {
 	for _, keyType := range keyTypes {
-		key, err := ssh.NewKeyPairOfType(keyType)
+		key, err := ssh.NewKeyPair(keyType)
 		if err != nil || !strings.HasPrefix(key.Public, keyType+" ") {
 			t.Errorf("%s: got %q, %v", keyType, key.Public, err)
 		}
