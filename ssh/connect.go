@@ -41,7 +41,7 @@ func (e Endpoint) Destination() string { return e.User + "@" + e.hostPort() }
 const onlyKnownKeys = "known"
 
 // dialAddress connects to dest, which is one of the target's addresses, and logs in.
-func (d *Dialer) dialAddress(ctx context.Context, t Target, dest string) (client *Client, failure *DialError) {
+func (d *Dialer) dialAddress(ctx context.Context, t *targetDial, dest string) (client *Client, failure *DialError) {
 	name := t.Name
 	e, err := d.endpointOf(dest, false)
 	if t.MovedTo.IsValid() {
@@ -54,7 +54,7 @@ func (d *Dialer) dialAddress(ctx context.Context, t Target, dest string) (client
 		d.suggestRoot(failure, dest, usual)
 	}(e)
 	if d.opts.Program != "" {
-		return d.launchProgram(ctx, t, dest)
+		return d.launchProgram(ctx, t.Target, dest)
 	}
 	if err != nil {
 		return nil, &DialError{Target: name, Address: dest, Stage: StageResolve, Err: err}
@@ -71,7 +71,7 @@ func (d *Dialer) dialAddress(ctx context.Context, t Target, dest string) (client
 }
 
 // dialRoute connects to the last endpoint of route through those before it.
-func (d *Dialer) dialRoute(ctx context.Context, t Target, route []Endpoint) (client *Client, failure *DialError) {
+func (d *Dialer) dialRoute(ctx context.Context, t *targetDial, route []Endpoint) (client *Client, failure *DialError) {
 	name := t.Name
 	e, hops := route[len(route)-1], route[:len(route)-1]
 	via, failure := d.dialHops(ctx, name, hops)
@@ -92,7 +92,7 @@ func (d *Dialer) dialRoute(ctx context.Context, t Target, route []Endpoint) (cli
 	}()
 	for wait, try := d.timing.retry, 0; ; wait, try = 2*wait, try+1 {
 		began := time.Now()
-		client, stage, err := d.connectOnce(ctx, login, via)
+		client, stage, err := d.connectOnce(ctx, t, login, via)
 		if err == nil {
 			client.name, client.address = name, e.Destination()
 			client.traffic, client.startTimeout = d.trafficOf(name), d.dialTimeout(e.Host)
@@ -146,7 +146,7 @@ func (d *Dialer) dialHops(ctx context.Context, name string, hops []Endpoint) (*C
 		key += "\x00" + h.User + "@" + h.hostPort()
 	}
 	via, err := d.shareDial(ctx, key, d.dialTimeout(hop.Host), func(ctx context.Context) (*Client, error) {
-		client, err := d.dialRoute(ctx, Target{Name: hop.Host, IsOutsider: true}, hops)
+		client, err := d.dialRoute(ctx, &targetDial{Target: Target{Name: hop.Host, IsOutsider: true}}, hops)
 		if err != nil {
 			return nil, err
 		}
@@ -168,7 +168,7 @@ func isDropped(err error) bool {
 }
 
 // connectOnce makes one attempt to connect and log in, through via unless that is nil. With an error it says how far it got.
-func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*Client, Stage, error) {
+func (d *Dialer) connectOnce(ctx context.Context, t *targetDial, login *login, via *Client) (*Client, Stage, error) {
 	e := login.e
 	var at atomic.Value // Stage; handshakes run in goroutines of their own
 	at.Store(StageResolve)
@@ -197,15 +197,13 @@ func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*C
 	arrived := d.expectHostKey()
 	defer arrived()
 
-	if conn, err = d.openTransport(ctx, e, via, &at); err != nil {
+	if conn, err = d.openTransport(ctx, t.hurry, e, via, &at); err != nil {
 		return fail(err)
 	}
 
 	at.Store(StageHandshake)
-	if answering, ok := ctx.Value(answeringKey{}).(*atomic.Int32); ok {
-		answering.Add(1)
-		defer answering.Add(-1)
-	}
+	t.answering.Add(1)
+	defer t.answering.Add(-1)
 	if err := d.waitForHandshake(ctx); err != nil {
 		conn.Close()
 		return fail(err)
@@ -225,7 +223,6 @@ func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*C
 		hosts = append(hosts, d.moreHostKeys(e)...)
 	}
 	watched := &watchedConn{Conn: conn}
-	refused, _ := ctx.Value(refusedKey{}).(*refusedLogins)
 	var shown gossh.PublicKey
 	algorithms, err := e.chosenAlgorithms()
 	if err != nil {
@@ -249,7 +246,7 @@ func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*C
 			if err == nil {
 				at.Store(StageAuth)
 				shown = key
-				err = refused.checkRepeated(e, key)
+				err = t.refused.checkRepeated(e, key)
 			}
 			return err
 		},
@@ -275,7 +272,7 @@ func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*C
 		case ctx.Err() != nil:
 		case stage == StageAuth:
 			err = login.explainFailure(err)
-			refused.noteRefusal(e, shown, err)
+			t.refused.noteRefusal(e, shown, err)
 		case stage == StageHandshake:
 			err = cmp.Or(watched.penaltyError(), err)
 		}
@@ -286,12 +283,12 @@ func (d *Dialer) connectOnce(ctx context.Context, login *login, via *Client) (*C
 
 // openTransport opens what SSH is spoken over: a channel of the jump host via, the ProxyCommand of e, or a connection to it. at is how
 // far it got.
-func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at *atomic.Value) (net.Conn, error) {
+func (d *Dialer) openTransport(ctx context.Context, h hurry, e Endpoint, via *Client, at *atomic.Value) (net.Conn, error) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 
 	if via != nil {
-		d.limitConnect(ctx, giveUp)
+		d.limitConnect(ctx, h, giveUp)
 		conn, err := via.ssh.DialContext(ctx, "tcp", e.hostPort())
 		if err != nil && ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -325,7 +322,7 @@ func (d *Dialer) openTransport(ctx context.Context, e Endpoint, via *Client, at 
 		Resolver: d.resolver,
 		ControlContext: func(context.Context, string, string, syscall.RawConn) error {
 			at.Store(StageTCP)
-			d.limitConnect(ctx, giveUp)
+			d.limitConnect(ctx, h, giveUp)
 			return nil
 		},
 	}
@@ -370,7 +367,7 @@ func (d *Dialer) waitForHandshake(ctx context.Context) (err error) {
 		return nil
 	default:
 	}
-	ctx.Value(waitingTimeKey{}).(*stopwatch).pauseWhile(func() {
+	pauseTimeout(ctx, func() {
 		select {
 		case d.handshakes <- struct{}{}:
 		case <-ctx.Done():

@@ -52,7 +52,7 @@ func (d *Dialer) noteWay(t Target, c *Client) {
 }
 
 // detourAttempts returns an attempt for each detour of t.
-func (d *Dialer) detourAttempts(ctx context.Context, t Target) []attempt {
+func (d *Dialer) detourAttempts(ctx context.Context, t *targetDial) []attempt {
 	var attempts []attempt
 	for _, way := range t.Detours(ctx) {
 		attempts = append(attempts, func(ctx context.Context) (*Client, *DialError) { return d.dialDetour(ctx, t, way) })
@@ -61,7 +61,7 @@ func (d *Dialer) detourAttempts(ctx context.Context, t Target) []attempt {
 }
 
 // dialDetour connects to t by a detour. A name in known_hosts may stand for a machine of another site, so all are tried.
-func (d *Dialer) dialDetour(ctx context.Context, t Target, way Detour) (*Client, *DialError) {
+func (d *Dialer) dialDetour(ctx context.Context, t *targetDial, way Detour) (*Client, *DialError) {
 	e, err := d.endpointOf(way.Login, false)
 	if err != nil {
 		return nil, &DialError{Target: t.Name, Address: way.Login, Stage: StageResolve, Err: err}
@@ -137,9 +137,9 @@ func (e Endpoint) borrowedArgs() []string {
 }
 
 // dialThrough connects to e through the jump host of a detour, if it has one.
-func (d *Dialer) dialThrough(ctx context.Context, t Target, way Detour, e Endpoint) (*Client, *DialError) {
+func (d *Dialer) dialThrough(ctx context.Context, t *targetDial, way Detour, e Endpoint) (*Client, *DialError) {
 	if d.opts.Program != "" {
-		return d.launchDetour(ctx, t, way, e)
+		return d.launchDetour(ctx, t.Target, way, e)
 	}
 	route, err := d.routeTo(e)
 	if way.Jump != "" {

@@ -404,12 +404,6 @@ func (w *stopwatch) isPaused() bool {
 	return w.pausing > 0
 }
 
-// waitingTimeOf returns the stopwatch of a dial, which is paused while the dial waits for its turn.
-func waitingTimeOf(ctx context.Context) *stopwatch { return ctx.Value(waitingTimeKey{}).(*stopwatch) }
-
-// waitingTimeKey is the context's key of the stopwatch that pauses while a dial waits for its turn.
-type waitingTimeKey struct{}
-
 // dialTimeout returns how long a dial of addresses may take. The Options say so, or else the longest ConnectTimeout that
 // ssh_config has for one of the addresses.
 func (d *Dialer) dialTimeout(addresses ...string) time.Duration {
@@ -429,10 +423,10 @@ func (d *Dialer) dialTimeout(addresses ...string) time.Duration {
 }
 
 // withTimeout ends ctx after limit, with ErrTimeout as the cause. The time in which a user is asked for something does not
-// count. The time in which the dial waits for other dials does not count either.
+// count. Neither does the time in pauseTimeout.
 func (d *Dialer) withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	queue := &stopwatch{began: time.Now()}
-	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, waitingTimeKey{}, queue))
+	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, timeoutKey{}, queue))
 	deadline := d.stopwatch.runningTime() + limit
 	go func() {
 		for left := limit; left > 0; left = deadline + queue.pausedTime() - d.stopwatch.runningTime() {
@@ -445,4 +439,12 @@ func (d *Dialer) withTimeout(ctx context.Context, limit time.Duration) (context.
 		cancel(fmt.Errorf("%w after %v", ErrTimeout, limit))
 	}()
 	return ctx, func() { cancel(nil) }
+}
+
+// timeoutKey is the key of the stopwatch in a context of withTimeout. Like a deadline, it belongs to the context.
+type timeoutKey struct{}
+
+// pauseTimeout stops the timeout of ctx, which must come from withTimeout, while a dial waits for its turn.
+func pauseTimeout(ctx context.Context, wait func()) {
+	ctx.Value(timeoutKey{}).(*stopwatch).pauseWhile(wait)
 }

@@ -8,29 +8,21 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// hurry shortens a dial whose target is probably down: see Target.Hurry.
+// hurry shortens a dial whose target is probably down: see Target.Hurry. The channels of the zero hurry are never ready.
 type hurry struct {
 	tryAll <-chan struct{} // closed when the remaining addresses and the detours are due
 	giveUp <-chan struct{} // closed when the brief wait is over
 }
 
-type hurryKey struct{}
-
-// hurryOf returns the hurry of a dial. Without one, its channels are nil and never ready.
-func hurryOf(ctx context.Context) hurry {
-	h, _ := ctx.Value(hurryKey{}).(hurry)
-	return h
-}
-
-// withHurry adds the hurry of a target to the context of its dial.
-func (d *Dialer) withHurry(ctx context.Context, t Target) context.Context {
+// newHurry returns the hurry of a target, for a dial that ends with ctx.
+func (d *Dialer) newHurry(ctx context.Context, t Target) hurry {
 	if t.Hurry == nil || d.hasTimeout || d.opts.Program != "" {
-		return ctx
+		return hurry{}
 	}
-	return context.WithValue(ctx, hurryKey{}, hurry{
+	return hurry{
 		tryAll: delayed(ctx, t.Hurry, d.timing.briefWait/3),
 		giveUp: delayed(ctx, t.Hurry, d.timing.briefWait),
-	})
+	}
 }
 
 // delayed returns a channel that is closed some time after event is, unless ctx ends first.
@@ -56,8 +48,7 @@ func await[T any](ctx context.Context, ready <-chan T) bool {
 
 // limitConnect calls giveUp when a TCP connection that is attempted from now on has used up the brief wait. An attempt
 // that begins late, after a slow DNS lookup or the login to a jump host, still gets two thirds of that time.
-func (d *Dialer) limitConnect(ctx context.Context, giveUp context.CancelCauseFunc) {
-	h := hurryOf(ctx)
+func (d *Dialer) limitConnect(ctx context.Context, h hurry, giveUp context.CancelCauseFunc) {
 	if h.giveUp == nil {
 		return
 	}

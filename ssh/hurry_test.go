@@ -28,11 +28,12 @@ func TestAHurriedDialGivesUpOnASilentHost(t *testing.T) {
 				hurry := make(chan struct{})
 				time.AfterFunc(tt.hurriedAt, func() { close(hurry) })
 				d := &Dialer{timing: defaultTiming(), hasTimeout: tt.hasTimeout}
-				ctx, giveUp := context.WithCancelCause(d.withHurry(t.Context(), Target{Hurry: hurry}))
+				ctx, giveUp := context.WithCancelCause(t.Context())
+				h := d.newHurry(ctx, Target{Hurry: hurry})
 				time.AfterFunc(never, func() { giveUp(nil) })
 
 				time.Sleep(tt.attemptedAt)
-				d.limitConnect(ctx, giveUp)
+				d.limitConnect(ctx, h, giveUp)
 				<-ctx.Done()
 
 				hasTimedOut := errors.Is(context.Cause(ctx), ErrTimeout)

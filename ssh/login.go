@@ -254,16 +254,13 @@ type refusedLogins struct {
 // errRepeatedLogin matches the error of a login that was not attempted, because it has been refused at another address.
 var errRepeatedLogin = errors.New("authentication has already failed for this host")
 
-// refusedKey is the context's key of the refusedLogins of a dial.
-type refusedKey struct{}
-
 func loginKey(e Endpoint, host gossh.PublicKey) string {
 	return fmt.Sprintf("%q", []any{host.Marshal(), e.User, e.IdentityFiles, e.CertificateFiles, e.IdentityAgent, e.IdentitiesOnly, e.LoginMethods})
 }
 
 // noteRefusal notes that a host has refused the login of e with the error err.
 func (r *refusedLogins) noteRefusal(e Endpoint, host gossh.PublicKey, err error) {
-	if r == nil || !errors.Is(err, ErrAuth) {
+	if !errors.Is(err, ErrAuth) {
 		return
 	}
 	r.mu.Lock()
@@ -276,9 +273,6 @@ func (r *refusedLogins) noteRefusal(e Endpoint, host gossh.PublicKey, err error)
 
 // checkRepeated refuses a login that the same host has refused at another address.
 func (r *refusedLogins) checkRepeated(e Endpoint, host gossh.PublicKey) error {
-	if r == nil {
-		return nil
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if address := r.seen[loginKey(e, host)]; address != "" {

@@ -75,7 +75,7 @@ func (d *Dialer) isTrusted(ctx context.Context, e Endpoint, key gossh.PublicKey)
 	d.scheduleQuestion()
 	d.newHosts.mu.Unlock()
 	var err error
-	waitingTimeOf(ctx).pauseWhile(func() {
+	pauseTimeout(ctx, func() {
 		select {
 		case <-host.answered:
 			err = host.err

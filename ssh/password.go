@@ -99,7 +99,7 @@ func (t *passwordTries) findPassword(ctx context.Context) (string, error) {
 		if t.hasTurn {
 			break
 		}
-		waitingTimeOf(ctx).pauseWhile(func() {
+		pauseTimeout(ctx, func() {
 			select {
 			case t.turn <- struct{}{}:
 				t.hasTurn = true

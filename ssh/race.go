@@ -13,9 +13,13 @@ import (
 // attempt is one way to connect to a target.
 type attempt func(context.Context) (*Client, *DialError)
 
-// answeringKey is the context's key of a counter: how many addresses of a target have accepted a connection and are still
-// busy with the login.
-type answeringKey struct{}
+// targetDial is one dial of a target, with what its attempts share.
+type targetDial struct {
+	Target
+	hurry     hurry
+	answering atomic.Int32 // addresses that have accepted a connection and are still busy with the login
+	refused   refusedLogins
+}
 
 // outcome is how the attempts on the addresses of a target, or on its detours, have ended.
 type outcome struct {
@@ -24,12 +28,10 @@ type outcome struct {
 }
 
 // raceAddresses dials the addresses of t. If they fail or stay silent, it dials the detours too.
-func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
-	answering := &atomic.Int32{}
-	ctx = context.WithValue(context.WithValue(ctx, refusedKey{}, &refusedLogins{}), answeringKey{}, answering)
+func (d *Dialer) raceAddresses(ctx context.Context, target Target) (*Client, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ctx = d.withHurry(ctx, t)
+	t := &targetDial{Target: target, hurry: d.newHurry(ctx, target)}
 	var attempts []attempt
 	for _, address := range t.Addresses {
 		attempts = append(attempts, func(ctx context.Context) (*Client, *DialError) { return d.dialAddress(ctx, t, address) })
@@ -43,12 +45,12 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 	go func() {
 		defer close(detoursEnded)
 		if t.Detours != nil && d.awaitDetours(ctx, t, directFailed) {
-			if around = d.race(ctx, d.detourAttempts(ctx, t)); around.client != nil {
+			if around = d.race(ctx, t, d.detourAttempts(ctx, t)); around.client != nil {
 				cancel()
 			}
 		}
 	}()
-	direct := d.race(ctx, attempts)
+	direct := d.race(ctx, t, attempts)
 	if direct.client != nil || hasRefused(direct.failed) {
 		cancel()
 	}
@@ -63,15 +65,15 @@ func (d *Dialer) raceAddresses(ctx context.Context, t Target) (*Client, error) {
 		around.client.Close()
 	}
 	if won == nil {
-		return nil, mostTellingFailure(t, append(direct.failed, around.failed...))
+		return nil, mostTellingFailure(target, append(direct.failed, around.failed...))
 	}
-	d.noteWay(t, won)
+	d.noteWay(target, won)
 	return won, nil
 }
 
 // awaitDetours waits until it is time to try the detours of t. It reports false if the dial has ended first.
-func (d *Dialer) awaitDetours(ctx context.Context, t Target, directFailed <-chan struct{}) bool {
-	tryAll := hurryOf(ctx).tryAll
+func (d *Dialer) awaitDetours(ctx context.Context, t *targetDial, directFailed <-chan struct{}) bool {
+	tryAll := t.hurry.tryAll
 	for {
 		select {
 		case <-ctx.Done():
@@ -80,17 +82,17 @@ func (d *Dialer) awaitDetours(ctx context.Context, t Target, directFailed <-chan
 			return ctx.Err() == nil
 		case <-tryAll:
 			tryAll = nil
-		case <-time.After(d.detourDelay(t)):
+		case <-time.After(d.detourDelay(t.Target)):
 		}
-		if d.isSilent(ctx) {
+		if d.isSilent(t) {
 			return true
 		}
 	}
 }
 
 // isSilent reports whether no address of the dial has accepted a connection, and the user is not being asked anything.
-func (d *Dialer) isSilent(ctx context.Context) bool {
-	return ctx.Value(answeringKey{}).(*atomic.Int32).Load() == 0 && !d.stopwatch.isPaused()
+func (d *Dialer) isSilent(t *targetDial) bool {
+	return t.answering.Load() == 0 && !d.stopwatch.isPaused()
 }
 
 // hasRefused reports whether the failures are for the user to look into, and no reason for a detour: a host key has changed, or
@@ -102,7 +104,7 @@ func hasRefused(failed []*DialError) bool {
 
 // race makes the attempts in their order: the next one once the last has failed, or has had its head start. The first to log
 // in wins.
-func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
+func (d *Dialer) race(ctx context.Context, t *targetDial, attempts []attempt) outcome {
 	if len(attempts) == 0 {
 		return outcome{}
 	}
@@ -131,7 +133,7 @@ func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
 
 	failed := make([]*DialError, len(attempts))
 	var won *Client
-	tryAll := hurryOf(ctx).tryAll
+	tryAll := t.hurry.tryAll
 	for running > 0 {
 		var next <-chan time.Time
 		if started < len(attempts) && won == nil && ctx.Err() == nil {
@@ -144,7 +146,7 @@ func (d *Dialer) race(ctx context.Context, attempts []attempt) outcome {
 			}
 		case <-tryAll:
 			tryAll = nil
-			for started < len(attempts) && ctx.Err() == nil && d.isSilent(ctx) {
+			for started < len(attempts) && ctx.Err() == nil && d.isSilent(t) {
 				start()
 			}
 		case r := <-results:
