@@ -125,6 +125,7 @@ type Dialer struct {
 	agents     map[string]agent.ExtendedAgent
 	traffic    map[string]*traffic
 	evaluation map[string]*evaluation // by destination
+	evaluating chan struct{}          // one element for each ssh -G
 	agentConns []io.Closer
 	detours    map[string]*Endpoint          // by the name of a target; nil: it was reached without one
 	proxies    map[*os.Process]chan struct{} // the ProxyCommands that were asked to exit: see killUnlessEnded
@@ -160,6 +161,7 @@ func NewDialer(opts Options) (*Dialer, error) {
 		agents:     map[string]agent.ExtendedAgent{},
 		traffic:    map[string]*traffic{},
 		evaluation: map[string]*evaluation{},
+		evaluating: make(chan struct{}, maxEvaluations),
 		detours:    map[string]*Endpoint{},
 		proxies:    map[*os.Process]chan struct{}{},
 		moves:      map[string]netip.Addr{},

@@ -20,6 +20,9 @@ import (
 	"clusterctl/internal/howto"
 )
 
+// maxEvaluations is how many `ssh -G` run at a time. Hundreds at once starve each other until they time out.
+const maxEvaluations = 32
+
 // evaluation is what ssh(1) makes of the configuration for one destination.
 type evaluation struct {
 	once   sync.Once
@@ -39,6 +42,8 @@ func (d *Dialer) evaluateSettings(s *settings) (map[string][]string, error) {
 	}
 	d.mu.Unlock()
 	e.once.Do(func() {
+		d.evaluating <- struct{}{}
+		defer func() { <-d.evaluating }()
 		text, err := d.printedSettings(s)
 		if err != nil {
 			e.err = fmt.Errorf("ssh_config: %w", err)
