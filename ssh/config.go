@@ -133,8 +133,9 @@ func isYes(value string) bool {
 	return strings.EqualFold(value, "yes") || strings.EqualFold(value, "true")
 }
 
-// configFile is a parsed ssh_config(5) file. There is a parser here because files of other people's making must be
-// read as ssh(1) reads them: Fedora's and RHEL's /etc/ssh has `Match final`, which the library we know refuses.
+// configFile is a parsed ssh_config(5) file. The library that we know refuses the `Match final` of Fedora and RHEL.
+// Asking `ssh -G` about every address makes status use four times the CPU time (docs/dev/performance.md), and its
+// answer does not say whether a Host block names a host, or whether User and Port are only the defaults.
 type configFile []configLine
 
 type configLine struct {

@@ -101,7 +101,8 @@ func breakLine(head, text string, width int) string {
 	return f.done + f.line
 }
 
-// filler fills lines with words.
+// filler fills lines with words. The libraries do that worse: x/ansi breaks flags and node names at their hyphens, and
+// tablewriter widens all lines to the longest word.
 type filler struct {
 	width    int
 	indent   string

@@ -109,7 +109,7 @@ func (t *Table) renderText(s *Streams) ([]byte, error) {
 }
 
 // columnWidths returns the widths of the columns. Together they fit into width, unless
-// width is 0.
+// width is 0. tablewriter.WithMaxWidth gives all columns the same share, and so cuts addresses in a table that fits.
 func (t *Table) columnWidths(width int) []int {
 	w := make([]int, len(t.header))
 	total := gap * (len(w) - 1)

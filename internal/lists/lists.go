@@ -1,4 +1,5 @@
-// Package lists has the operations on slices that the standard library lacks.
+// Package lists has the operations on slices that the standard library lacks. samber/lo would add 0.5 MB to the
+// program, and turns nil into an empty slice, which JSON shows.
 package lists
 
 import (

@@ -1,4 +1,5 @@
-// Package poll has the loop in which clusterctl waits for something to happen.
+// Package poll has the loop in which clusterctl waits for something to happen. Unlike with go-retry, the first
+// attempt is made even if the context has ended, and the body of a loop can return from its caller.
 package poll
 
 import (
