@@ -31,7 +31,7 @@ func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
 	run("changes", func(s *site.Site) {
 		s.Must(cli.ExitOK, "conf", "set", "totem.token", "4000")
 		s.Must(cli.ExitOK, "key", "rotate")
-		asPredicted(s, "restart", "n1", "n3")
+		asPredicted(s, "restart", "n1", "n3", acceptDB)
 		asPredicted(s, "delnode", "n2")
 		s.Must(cli.ExitOK, "add", "n2", "--wait")
 		s.On("n2", "stonith_admin --list-registered | grep -x ' *fence'")
@@ -39,7 +39,7 @@ func TestNodeAClusterHalfwayToPacemaker3(t *testing.T) {
 	})
 	run("the last old node", func(s *site.Site) {
 		s.Mentions(s.Must(cli.ExitFailed, "restart", "n3"), "Pacemaker would be unable to rejoin")
-		s.Mentions(s.Must(cli.ExitOK, "stop", "n3"), "Pacemaker would be unable to rejoin")
+		s.Mentions(s.Must(cli.ExitOK, "stop", "n3", acceptDB), "Pacemaker would be unable to rejoin")
 		s.Mentions(s.Must(cli.ExitFailed, "add", "n4"), "Pacemaker is too old to join")
 		s.Mentions(s.Must(cli.ExitFailed, "start", "n3"), "Pacemaker is too old to join")
 	})

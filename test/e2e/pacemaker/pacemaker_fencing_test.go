@@ -122,7 +122,7 @@ systemctl daemon-reload; ! systemctl start pacemaker`)
 	})
 	run("a new failure ends a rolling restart", func(s *site.Site) {
 		s.On("n3", "touch /run/fail-start-db")
-		r := s.Must(cli.ExitPartial, "restart", "n3") // no other node can run db, so the rollback leaves it down
+		r := s.Must(cli.ExitPartial, "restart", "n3", acceptDB) // no other node can run db, so the rollback leaves it down
 		s.Mentions(r, "the start operation for db failed on n3", "resource db was running before and has not recovered")
 		s.Mentions(s.Must(cli.ExitBad, "status"), "resource db has not recovered")
 		s.On("n3", "rm /run/fail-start-db; crm_resource --cleanup")
@@ -133,7 +133,7 @@ systemctl daemon-reload; ! systemctl start pacemaker`)
 		const pids = "systemctl show -P MainPID corosync pacemaker"
 		before := s.On("n1", pids) + s.On("n2", pids)
 		s.On("n3", "touch /run/fail-stop-app")
-		r := s.Ctl("separate", "n3", "--yes")
+		r := s.Ctl("separate", "n3", "--yes", acceptDB)
 		s.T.Log(r)
 		s.Mentions(r, "fenc", "n3: ")
 		if r.Code == cli.ExitOK || !slices.Contains(s.Fenced("n1", "n2"), "n3") || before != s.On("n1", pids)+s.On("n2", pids) {

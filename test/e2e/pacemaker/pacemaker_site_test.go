@@ -14,6 +14,9 @@ import (
 	"clusterctl/test/e2e/site"
 )
 
+// acceptDB accepts that the resource db stops together with n3, the only node that can run it.
+const acceptDB = "--accept=resource:db"
+
 // asPredicted runs a command, and checks that the recording resources did what its plan said.
 func asPredicted(s *site.Site, args ...string) site.Result {
 	s.T.Helper()

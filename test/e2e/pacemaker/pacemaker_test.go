@@ -57,13 +57,13 @@ func TestNodePacemaker(t *testing.T) {
 		manual.Check(s.T, "docs/pacemaker.md", "clusterctl stop n3 --dry-run", plan)
 		s.Mentions(s.Must(cli.ExitFailed, "stop", "n3", "--yes"), "--accept resource:db")
 		s.On("n3", "test -e /run/note-db")
-		s.Mentions(asPredicted(s, "stop", "n3", "--accept", "resource:db"), "app: n3 -> n", "db: stops (no other node can run it)")
+		s.Mentions(asPredicted(s, "stop", "n3", acceptDB), "app: n3 -> n", "db: stops (no other node can run it)")
 		s.On("n3", "touch /run/slow-db")
 		s.Mentions(s.Must(cli.ExitOK, "start", "n3", "--wait"), "db (starting on n3)")
 		s.On("n3", "rm /run/slow-db /run/note-db && touch /run/note-db") // fails unless db has started
 	})
 	run("drain and undrain", func(s *site.Site) {
-		s.Must(cli.ExitOK, "drain", "n3", "--accept", "resource:db")
+		s.Must(cli.ExitOK, "drain", "n3", acceptDB)
 		s.On("n3", "test ! -e /run/note-app && test ! -e /run/note-db")
 		s.Must(cli.ExitOK, "undrain", "n3")
 		s.On("n3", "crm_resource --wait && test -e /run/note-db")
@@ -71,7 +71,7 @@ func TestNodePacemaker(t *testing.T) {
 	run("restart", func(s *site.Site) {
 		dc := s.Status().Pacemaker.DC
 		s.On("n2", dependentUnits)
-		r := asPredicted(s, "restart", "--all", "--accept", "resource:db")
+		r := asPredicted(s, "restart", "--all", acceptDB)
 		s.Mentions(r, "warning: n2: broken.service was running before but did not start again")
 		checkDependents(s, "n2", "direct indirect paced eager")
 		if !strings.Contains(r.Err, "node 3 of 3: restart corosync and Pacemaker on "+dc) {
@@ -108,7 +108,7 @@ echo PCMK_node_start_state=standby >>/etc/default/pacemaker`)
 		s.Must(cli.ExitOK, "doctor")
 	})
 	run("delnode, and pcs still works", func(s *site.Site) {
-		asPredicted(s, "delnode", "n3", "--accept", "resource:db")
+		asPredicted(s, "delnode", "n3", acceptDB)
 		s.Must(cli.ExitOK, "status")
 		if got := s.On("n1", "pcs status nodes"); !strings.Contains(got, "Online: n1 n2\n") || strings.Contains(got, "n3") {
 			s.T.Errorf("pcs status nodes:\n%s", got)

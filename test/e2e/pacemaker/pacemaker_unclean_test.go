@@ -151,7 +151,7 @@ func TestNodeAnUncleanNodeReturnsOnlyAfterItsFencing(t *testing.T) {
 func TestNodeAnUncleanNodeIsReplacedWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	s := uncleanSite(t, 3)
-	s.Must(cli.ExitOK, "stop", "n3", "--yes")
+	s.Must(cli.ExitOK, "stop", "n3", acceptDB)
 	crashCluster(s, "n2")
 	awaitFencingState(s, true, false)
 	reinstallWithPacemaker(s)

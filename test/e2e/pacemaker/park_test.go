@@ -42,7 +42,7 @@ func TestNodeParkWithPacemaker(t *testing.T) {
 	s.On("n3", "systemctl -q enable corosync pacemaker")
 	s.Mentions(s.Must(cli.ExitFailed, "park", "n3", "--no-outage", "--yes"), "no other node can run db")
 
-	resumeAfterKillOnN3(s, "stop-1", "park", "n3", "--yes")
+	resumeAfterKillOnN3(s, "stop-1", "park", "n3", "--yes", acceptDB)
 	s.IsParked("n3")
 	s.Mentions(s.Must(cli.ExitOK, "status"), "Parked:")
 	s.On("n1", "pcs status && pcs cluster config && crm_verify --live-check")
@@ -65,7 +65,7 @@ func TestNodeParkWithPacemaker(t *testing.T) {
 	s.NothingIsParked()
 	s.CheckUnharmed()
 
-	asPredicted(s, "park", "n3", "--yes")
+	asPredicted(s, "park", "n3", "--yes", acceptDB)
 	s.Must(cli.ExitOK, "delnode", "n3")
 	joined(s, "n1", "n2")
 	s.NothingIsParked()

@@ -53,7 +53,7 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 
 	t.Log("a drain that cannot finish")
 	s.On("n1", "touch /run/fail-start-app")
-	s.Says(ctl(cli.ExitPartial, append([]string{"upgrade", "n3"}, site.QuickTurns...)...),
+	s.Says(ctl(cli.ExitPartial, append([]string{"upgrade", "n3", acceptDB}, site.QuickTurns...)...),
 		"the start operation for app failed on n1", "is paused")
 	s.Says(ctl(cli.ExitOK, "op", "undo", "--yes"), "rolled back operation")
 	s.On("n1", "rm /run/fail-start-app; crm_resource --cleanup")
@@ -63,7 +63,7 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 	}
 
 	t.Log("drain and undrain")
-	s.Says(ctl(cli.ExitUsage, "drain", "n3"), "no other node can run db", "--yes")
+	s.Says(ctl(cli.ExitFailed, "drain", "n3"), "no other node can run db", "--accept resource:db")
 	s.Says(ctl(cli.ExitOK, "drain", "n1"), "drained: n1")
 	s.Says(ctl(cli.ExitOK, "start", "n1"), "nothing to start")
 	s.Says(ctl(cli.ExitOK, "status"), "member, drained")
@@ -81,7 +81,7 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 	s.Says(ctl(cli.ExitOK, "op", "resume"), "completed operation")
 
 	t.Log("all nodes")
-	s.Says(ctl(cli.ExitOK, append([]string{"upgrade"}, site.QuickTurns...)...), "upgraded: ", "/etc/demo.conf.dpkg-dist")
+	s.Says(ctl(cli.ExitOK, append([]string{"upgrade", acceptDB}, site.QuickTurns...)...), "upgraded: ", "/etc/demo.conf.dpkg-dist")
 	s.WantTurns(map[string]string{"n1": "2/1", "n2": "2/1", "n3": "2/1"})
 	checkServicesAsBefore(s)
 	s.On("n1", "cibadmin --delete --xml-text '<primitive id=\"web\"/>'")
@@ -95,7 +95,7 @@ func TestNodeUpgradeWithPacemaker(t *testing.T) {
 	s.Says(ctl(cli.ExitOK, "upgrade", "--yes"), "nothing to upgrade")
 
 	t.Log("power off, and start")
-	s.Says(ctl(cli.ExitOK, "stop", "--poweroff", "--yes", "n3"), "powering off: n3")
+	s.Says(ctl(cli.ExitOK, "stop", "--poweroff", "--yes", "n3", acceptDB), "powering off: n3")
 	s.Await("n3 is off", func() bool { return s.Node("n3").State() == lab.Off })
 	s.Try(s.Node("n3").Boot(t.Context()))
 	s.Says(ctl(cli.ExitOK, "start", "n3"), "out of standby")
@@ -140,7 +140,7 @@ func checkUPSHook(s *site.Site) {
 
 	s.T.Log("another clusterctl waits for a drain that is stuck")
 	s.On("n3", "touch /run/hang-db")
-	rival := s.CtlCommand(s.T.Context(), "reboot", "n3", "--yes")
+	rival := s.CtlCommand(s.T.Context(), "reboot", "n3", "--yes", acceptDB)
 	s.Try(rival.Start())
 	s.Await("the drain", func() bool { return strings.Contains(standbyNodes(s), "n3") })
 	s.Says(s.Must(cli.ExitOK, append(hook, "20s")...), "locked by", "powering off: n1, n2, n3")

@@ -73,7 +73,7 @@ func knowsShutdownLock(s *site.Site) {
 
 func restartsNodesThatStartInStandby(s *site.Site) {
 	s.OnEach("echo PCMK_node_start_state=standby >>/etc/default/pacemaker")
-	asPredicted(s, "restart", "--all")
+	asPredicted(s, "restart", "--all", acceptDB)
 	s.OnEach("sed -i '$d' /etc/default/pacemaker")
 	s.Mentions(s.Must(cli.ExitOK, "status"), "Online: n1, n2, n3", "3 started, 0 stopped")
 }

@@ -4,12 +4,10 @@ package pve
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
 	"clusterctl/internal/cli"
-	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
 )
 
@@ -37,9 +35,11 @@ pvesm add dir archive --path /srv/archive --content backup
 pvesh create /cluster/backup --id nightly --schedule 02:00 --all 1 --storage archive
 pveum user add alice@pve
 echo mine >/etc/pve/notes.txt`)
-		out := s.On("n3", fmt.Sprintf("clusterctl join %s --link0 %s 2>&1", s.letLogIn("n3"), s.Node("n3").Addr(1)))
-		s.T.Log(out)
-		s.Mentions(site.Result{Err: out}, "storage archive; backup job nightly; user alice@pve; file notes.txt", copyDir)
+		join := []string{"join", s.letLogIn("n3"), "--link0", s.Node("n3").Addr(1).String()}
+		s.Mentions(s.MustOn("n3", cli.ExitFailed, append(join, "--yes")...), "--accept own-settings:n3")
+		r := s.MustOn("n3", cli.ExitOK, append(join, "--accept", "own-settings:n3")...)
+		s.T.Log(r)
+		s.Mentions(r, "storage archive; backup job nightly; user alice@pve; file notes.txt", copyDir)
 		s.isPVECluster("n1", "n2", "n3")
 		s.On("n3", "cd "+copyDir+` && grep -q archive storage.cfg && grep -q nightly jobs.cfg && grep -q alice user.cfg &&
 test -s priv/pve-root-ca.key && test -z "$(find . ! -type l -perm /077)"`)
