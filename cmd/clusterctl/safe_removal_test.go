@@ -165,6 +165,21 @@ func TestAGuestOnSharedStorageNeedsConsent(t *testing.T) {
 	}
 }
 
+// The cluster has no guest. n3 got one after its pmxcfs was started in local mode.
+func TestALocalGuestThatOnlyTheSeparatedNodeKnowsNeedsNoConsent(t *testing.T) {
+	const file = "nodes/n3/qemu-server/100.conf"
+	s := withGuestOnN3(t, "memory: 512", "scsi0: local:100/vm-100-disk-0.raw").addSecrets()
+	config := s.Machine("n1").Shared(file)
+	s.Machine("n1").SetShared(file, "")
+	s.Machine("n3").Part()
+	s.Machine("n3").SetShared(file, config)
+
+	s.expect(cli.ExitOK, "separate n3 --yes")
+	if s.Machine("n3").Shared(file) != config {
+		t.Error("n3 has lost its guest")
+	}
+}
+
 func TestARemovedPacemakerNodeLosesItsSecrets(t *testing.T) {
 	const key, tokens = "/etc/pacemaker/authkey", "/var/lib/pcsd/known-hosts"
 	for _, line := range []string{"delnode n3", "separate n3 --yes", "destroy prod --yes"} {

@@ -345,10 +345,15 @@ func howToUnlock(g Running) string {
 // AnyIn reports whether the cluster has any guest, running or not.
 func AnyIn(v *view.View) bool {
 	on := ha.Contact(v)
-	if on == nil {
+	return on != nil && isAnyKnownTo(*on)
+}
+
+// isAnyKnownTo reports whether a node's copy of /etc/pve has any guest.
+func isAnyKnownTo(n view.Node) bool {
+	if n.Facts == nil || n.Facts.PVE == nil {
 		return false
 	}
-	for _, files := range on.Facts.PVE.Homes {
+	for _, files := range n.Facts.PVE.Homes {
 		if slices.ContainsFunc(files, func(file string) bool { return pveconf.GuestIDOf(file) != "" }) {
 			return true
 		}

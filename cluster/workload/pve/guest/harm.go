@@ -49,7 +49,7 @@ func (l *LostNodes) WarnOfHarm(ps *problem.Problems, fates []Recovered) {
 
 // ReadSiteForHarm returns nil if there are no guests, or if they cannot be read.
 func ReadSiteForHarm(ctx context.Context, ps *problem.Problems, v *view.View, nodes map[string]node.Node) *Site {
-	if !v.IsPVE() || !AnyIn(v) {
+	if !v.IsPVE() || !slices.ContainsFunc(v.Nodes, isAnyKnownTo) { // a half-separated node may have guests of its own
 		return nil
 	}
 
