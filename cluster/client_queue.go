@@ -9,7 +9,7 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/queue"
 	"clusterctl/cluster/assess/splitbrain"
-	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -104,7 +104,7 @@ func (c *Client) waitAndTry(ctx context.Context, q queueSpec, t *Task, try attem
 		if err == nil || t.attempt.IsPlanned {
 			return err
 		}
-		return advice.NewChecker(t.View, nodes).WithUsableAdvice(ctx, err)
+		return rehearsal.NewChecker(t.View, nodes).WithUsableAdvice(ctx, err)
 	}
 }
 

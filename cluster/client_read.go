@@ -9,8 +9,8 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/status"
-	"clusterctl/cluster/change/advice"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -36,7 +36,7 @@ func (c *Client) Look(ctx context.Context, seeds []node.PlanNode) (found *view.V
 func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (s *status.Status, err error) {
 	err = c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *view.View, _ map[string]node.Node) error {
 		s = status.New(v)
-		advice.NewChecker(v, nil).PointToDoctor(ctx, s.Problems)
+		rehearsal.NewChecker(v, nil).PointToDoctor(ctx, s.Problems)
 		s.Problems = c.withCommands(s.Problems)
 		return nil
 	})

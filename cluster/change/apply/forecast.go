@@ -10,10 +10,10 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/local"
 	"clusterctl/cluster/assess/verdict"
-	"clusterctl/cluster/change/advice"
 	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/prepare"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -119,7 +119,7 @@ func (f *forecaster) withUsableAdvice(ctx context.Context, err error) error {
 	if f.found == nil {
 		return err
 	}
-	return advice.NewChecker(f.found, f.nodes).WithUsableAdvice(ctx, err)
+	return rehearsal.NewChecker(f.found, f.nodes).WithUsableAdvice(ctx, err)
 }
 
 // maxRepeats is how often one step may be needed. Settings are changed again after a new quorum device.

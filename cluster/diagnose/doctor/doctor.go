@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/cluster/assess/finding"
 	"clusterctl/cluster/assess/status"
-	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -373,7 +373,7 @@ func (d *diagnosis) asRoot(f finding.Finding) *RootCause {
 	case problem.CodeConfigDrift, problem.CodeConfigInvalid, problem.CodeKeyDrift, problem.CodeVersionDrift:
 		c.rank = rankVersion
 		d.fixBySync(c, d.v.Node(f.Node))
-		if other := advice.FirstCommand(c.Remedy); c.command != howto.NoCommand && other != c.command && slices.Contains(other.ToolArgs(), "sync") {
+		if other := rehearsal.FirstCommand(c.Remedy); c.command != howto.NoCommand && other != c.command && slices.Contains(other.ToolArgs(), "sync") {
 			c.Remedy = howto.None // it has another source
 		}
 		c.leadToCommand("To synchronize the cluster's files, run the following command.")

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/bootnet"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -49,7 +49,7 @@ func Investigate(ctx context.Context, v *view.View, nodes map[string]node.Node, 
 		asked.lastChange = findChangeTo(ctx, nodes[members[0].Name], members[0].Facts.SeenState().Version)
 	}
 	wg.Wait()
-	return withObstacles(ctx, advice.NewChecker(v, nodes), diagnose(v, asked))
+	return withObstacles(ctx, rehearsal.NewChecker(v, nodes), diagnose(v, asked))
 }
 
 // findChangeTo returns the operation that activated a config_version, or nil if the node's journal

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/assess/status"
-	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -382,7 +382,7 @@ func (d *diagnosis) findDeviceFaults() {
 				c.Code = p.Code
 			}
 			switch {
-			case d.isRollbackOpen() && advice.FirstCommand(c.Remedy) == howto.Tool("start", n.Name): // start would be refused
+			case d.isRollbackOpen() && rehearsal.FirstCommand(c.Remedy) == howto.Tool("start", n.Name): // start would be refused
 				c.rank, c.Remedy = rankRunning, howto.Step("Start corosync-qdevice, because the unfinished rollback may need its vote")
 				c.command = view.CommandOnNode(n, "systemctl start corosync-qdevice")
 			case d.blamesStranger(p): // other repairs could create a second quorum, or need the vote

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/assess/finding"
-	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -14,7 +14,7 @@ import (
 
 // withObstacles withholds each command that would be refused or find nothing to do. What stands in its way becomes a cause,
 // and comes before it.
-func withObstacles(ctx context.Context, checker *advice.Checker, causes []RootCause) []RootCause {
+func withObstacles(ctx context.Context, checker *rehearsal.Checker, causes []RootCause) []RootCause {
 	var all []RootCause
 	for i, c := range causes {
 		if c.needsPersonFirst {
@@ -73,7 +73,7 @@ func (c *RootCause) withholdCommand(remedy howto.Remedy) {
 // choose a file instead, it returns the first choice.
 func firstChange(remedy howto.Remedy) howto.Command {
 	usual := slices.DeleteFunc(howto.Of(remedy.UsualWay()...).Commands(), howto.Command.IsReadOnly)
-	choices := lists.Filter(remedy.Commands(), advice.ChoosesFile)
+	choices := lists.Filter(remedy.Commands(), rehearsal.ChoosesFile)
 	return cmp.Or(append(usual, choices...)...)
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/change/advice"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -317,7 +317,7 @@ func (r *repairing) startNodes(ctx context.Context) bool {
 // addFix adds a command and forecasts its outcome. It reports false if the command would be refused, or would do nothing.
 func (r *repairing) addFix(ctx context.Context, sentence string, f fix) bool {
 	command := f.command(r.v, howto.NoCommand)
-	answer := advice.NewChecker(r.v, r.nodes).Try(ctx, command)
+	answer := rehearsal.NewChecker(r.v, r.nodes).Try(ctx, command)
 	if answer.IsUseless() || answer.Plan == nil {
 		r.wouldBeFenced = slices.ContainsFunc(answer.Obstacles, func(p problem.Problem) bool { return p.Code == problem.CodeFenced })
 		return false

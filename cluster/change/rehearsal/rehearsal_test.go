@@ -1,4 +1,4 @@
-package advice_test
+package rehearsal_test
 
 import (
 	"slices"
@@ -7,8 +7,8 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
-	"clusterctl/cluster/change/advice"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -82,7 +82,7 @@ func TestARefusalKeepsItsCodeButNotAdviceThatWouldBeRefused(t *testing.T) {
 func TestLinksAndWaitsArePlannedToo(t *testing.T) {
 	commands := []howto.Command{howto.Tool("link", "set", "0", "--network", "10.0.2.0/24"), howto.Tool("start", "--wait", "n3")}
 	check := func(t *testing.T, w *clustertest.World, isBlocked bool) {
-		checker := advice.NewChecker((*view.View)(w.View(t)), nil)
+		checker := rehearsal.NewChecker((*view.View)(w.View(t)), nil)
 		for _, command := range commands {
 			if answer := checker.Try(t.Context(), command); answer.IsUseless() != isBlocked {
 				t.Errorf("blocked: %v, and %s has the answer %+v", isBlocked, command, answer)
@@ -105,7 +105,7 @@ func TestCommandsForAnUnreadMachineMeetTheObstaclesOfTheCluster(t *testing.T) {
 			v.Node("n2").Facts.Holder = &node.Holder{Command: "key rotate"}
 		}
 		for _, command := range []howto.Command{howto.Tool("start", "n5"), howto.Tool("qdevice", "add", "q1", "--if-missing")} {
-			answer := advice.NewChecker(v, nil).Try(t.Context(), command)
+			answer := rehearsal.NewChecker(v, nil).Try(t.Context(), command)
 			if answer.IsUseless() != isBlocked || answer.Obstacles.HasCode(problem.CodeHeld, "n2") != isBlocked {
 				t.Errorf("blocked: %v, and %s has the answer %+v", isBlocked, command, answer)
 			}

@@ -1,5 +1,5 @@
-// Package advice plans the commands that remedies offer, so that none is offered which would be refused.
-package advice
+// Package rehearsal plans the commands that remedies offer, so that none is offered which would be refused.
+package rehearsal
 
 import (
 	"cmp"
