@@ -156,7 +156,7 @@ func chooseForPowerOff(s planner.ServiceSpec, v *view.View) ([]*view.Node, error
 
 	isAnyReached := slices.ContainsFunc(chosen, func(n *view.Node) bool { return n.Facts != nil })
 	if !isAnyReached {
-		return nil, problem.Problems{view.NodeProblem(chosen[0].Name, chosen[0].Err)}
+		return nil, problem.Problems{problem.OfNode(chosen[0].Name, chosen[0].Err)}
 	}
 	return chosen, nil
 }

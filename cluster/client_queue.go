@@ -186,7 +186,7 @@ func (t *Task) withDeadline(ctx context.Context, err error) error {
 	if t.View != nil {
 		for _, n := range t.View.Nodes {
 			if errors.Is(n.Err, context.DeadlineExceeded) || errors.Is(n.Err, context.Cause(ctx)) {
-				late.Add(view.NodeProblem(n.Name, n.Err).Code, n.Name, howto.None, "the node did not respond in time")
+				late.Add(problem.OfNode(n.Name, n.Err).Code, n.Name, howto.None, "the node did not respond in time")
 			}
 		}
 	}

@@ -44,3 +44,13 @@ func (e *NodeError) problem() Problem {
 	}
 	return New(Error, cmp.Or(e.Code, CodeFailed), e.Node, remedy, "%s", e.text())
 }
+
+// OfNode makes a Problem of the error with which a node failed.
+func OfNode(node string, err error) Problem {
+	ps := ProblemsOf(err)
+	if len(ps) == 0 {
+		return Problem{Severity: Error, Code: CodeFailed, Node: node}
+	}
+	ps[0].Node = node
+	return ps[0]
+}

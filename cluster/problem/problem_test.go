@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
@@ -37,7 +36,7 @@ func TestAnErrorWithItsOwnListHidesNoOtherError(t *testing.T) {
 // Who lists the problems of an error may change them; the error stays what it was.
 func TestProblemsOfAnErrorAreACopy(t *testing.T) {
 	err := problem.Problems{{Severity: problem.Error, Code: problem.CodeStep, Message: "it failed"}}
-	p := view.NodeProblem("n1", err)
+	p := problem.OfNode("n1", err)
 	p.Severity = problem.Warning
 	problem.ProblemsOf(err)[0].Message = "changed"
 	if want := (problem.Problem{Severity: problem.Error, Code: problem.CodeStep, Message: "it failed"}); err[0] != want {

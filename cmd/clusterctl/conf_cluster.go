@@ -54,7 +54,7 @@ func nodeFilesJSON(confs []status.NodeConf) []nodeFileJSON {
 func whyUnknown(c status.NodeConf) string {
 	switch {
 	case !c.Reached:
-		return view.NodeProblem(c.Node, c.Err).Message
+		return problem.OfNode(c.Node, c.Err).Message
 	case c.File == nil:
 		return node.ConfPath + " does not exist"
 	case c.Err != nil:
@@ -71,7 +71,7 @@ func warnOfNodes(ui *console, confs []status.NodeConf) {
 	for _, c := range confs {
 		switch {
 		case !c.Reached:
-			p := view.NodeProblem(c.Node, c.Err)
+			p := problem.OfNode(c.Node, c.Err)
 			p.Severity = problem.Warning
 			ps = append(ps, p)
 		case c.File == nil:

@@ -55,7 +55,7 @@ func (m *Machines) FallBackToMembers(
 			m.Nodes[s.Name] = node.RenameNode(members[listed.Name], s.Name)
 			delete(members, listed.Name)
 		case listed.Err != nil && len(s.Links) == 0: // this error covers the name and the link addresses
-			ps = append(slices.DeleteFunc(ps, isAboutNode), view.NodeProblem(s.Name, listed.Err))
+			ps = append(slices.DeleteFunc(ps, isAboutNode), problem.OfNode(s.Name, listed.Err))
 		}
 	}
 

@@ -77,7 +77,7 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []node.PlanNode) (
 	}
 	for _, v := range r.found {
 		if v.Err != nil && nodes[v.Name] == nil {
-			p := view.NodeProblem(v.Name, v.Err)
+			p := problem.OfNode(v.Name, v.Err)
 			p.Severity, p.Message = problem.Warning, "could not check for open operations: "+p.Message
 			for _, o := range ops {
 				pve.ExplainRefusedLogin(&p, o.Plan())

@@ -163,7 +163,7 @@ func OfCluster(s Spec, v *view.View) *Check {
 	for _, n := range v.Nodes {
 		switch {
 		case n.Facts == nil:
-			c.found = append(c.found, view.NodeProblem(n.Name, n.Err))
+			c.found = append(c.found, problem.OfNode(n.Name, n.Err))
 		case n.Conf != nil && n.Conf.Name != "":
 			switch {
 			case node.SameLabel(n.Facts.Hostname, n.Conf.Name), v.NamesAreAliases(): // corosync needs no more than an equal first label

@@ -116,7 +116,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 	}
 	s.Problems = append(s.Problems, v.WhyUnknown()...)
 	if arbiter == nil {
-		p := view.NodeProblem(d.Host, err)
+		p := problem.OfNode(d.Host, err)
 		p.Severity = problem.Warning
 		p.Message = "cannot query the arbiter: " + p.Message
 		s.Problems = append(s.Problems, p)
@@ -245,7 +245,7 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 			"%s has a new certificate authority (%s) and may have been reinstalled, but the node still trusts the old one (%s)",
 			host, describeAuthority(arbiter.Authority), describeAuthority(m.Authority))
 	case failsHandshake && arbiterErr != nil:
-		login := view.NodeProblem(host, arbiterErr)
+		login := problem.OfNode(host, arbiterErr)
 		remedy := howto.Join(howto.Step("Fix the SSH login to "+host+" first"), login.Remedy,
 			howto.Step("Then repair the quorum device setup", RepairDeviceCommand(v, arbiter)))
 		return untrusted(remedy,

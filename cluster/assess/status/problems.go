@@ -216,7 +216,7 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 
 // unreachedProblem returns the one problem of a node without facts, with what the other nodes say about it.
 func unreachedProblem(v *view.View, n *view.Node) problem.Problem {
-	p := view.NodeProblem(n.Name, n.Err)
+	p := problem.OfNode(n.Name, n.Err)
 	if n.Conf == nil || len(view.Partitions(v)) == 0 {
 		return p
 	}
@@ -326,7 +326,7 @@ func hasUsableKey(f *node.Facts) bool {
 // diagnoseConfig finds files that differ between nodes, and files that differ from the
 // running configuration.
 func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosyncconf.Config) {
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Facts == nil || n.Conf == nil || s.Nodes[i].Reinstalled {

@@ -85,7 +85,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 		switch n := &v.Nodes[i]; {
 		case n.Conf == nil:
 		case !n.IsRead():
-			cause := view.NodeProblem(n.Name, n.Err)
+			cause := problem.OfNode(n.Name, n.Err)
 			ps.AddUndone(problem.CodeOffline, n.Name, cause.Remedy, "this node's files are not included in the backup: %s", cause.Message)
 		case !n.Facts.Knows(node.PartConf):
 			view.CheckUsable(n, ps)

@@ -217,7 +217,7 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 			continue
 		}
 		c.differ("nodes."+n.Name, n.Name, "", "node %s is not listed in the cluster file", n.Name)
-		isSilent := !n.IsRead() && view.NodeProblem(n.Name, n.Err).Code == problem.CodeUnreachable
+		isSilent := !n.IsRead() && problem.OfNode(n.Name, n.Err).Code == problem.CodeUnreachable
 		if isSilent && c.view.StateOf(&n) != view.Unreadable { // the planner refuses one that is still a member
 			silent = append(silent, n.Name)
 		} else { // also a node that refuses the login or cannot be read: it is not dead

@@ -21,7 +21,7 @@ func (f *File) Drift(v *view.View) problem.Problems {
 	if len(ps) > 0 { // the operation may be between two files
 		return ps
 	}
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	for _, n := range v.Nodes {
 		if n.Conf == nil || n.Facts == nil {
 			continue
@@ -60,12 +60,12 @@ func AsDifferences(drift problem.Problems) []Difference {
 func Uncertainties(v *view.View) problem.Problems {
 	var ps problem.Problems
 	var stopped []string
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
 		case n.Conf == nil:
 		case n.Facts == nil:
-			ps = append(ps, view.NodeProblem(n.Name, n.Err))
+			ps = append(ps, problem.OfNode(n.Name, n.Err))
 		case v.IsNewMachine(n):
 			ps = append(ps, v.NewMachine(n))
 		default:

@@ -117,7 +117,7 @@ func ReadLogins(ctx context.Context, v *view.View, nodes map[string]node.Node) (
 			continue
 		}
 		if n.Facts == nil {
-			ps = append(ps, view.NodeProblem(n.Name, n.Err))
+			ps = append(ps, problem.OfNode(n.Name, n.Err))
 			continue
 		}
 		if n.Facts.PVE != nil {

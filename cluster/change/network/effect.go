@@ -74,7 +74,7 @@ func (c *nodeChange) asProblem(err error) problem.Problem {
 	if !ok {
 		refused = &problem.NodeError{Node: c.Node, Code: problem.CodeNetwork, Err: err}
 	}
-	return view.NodeProblem(c.Node, refused)
+	return problem.OfNode(c.Node, refused)
 }
 
 // refuseEdit refuses a change that the admin has to write into the file.

@@ -164,7 +164,7 @@ func checkAllTakePart(ps *problem.Problems, v *view.View) []*view.Node {
 		case n.Conf == nil:
 			continue
 		case n.Facts == nil:
-			p := view.NodeProblem(n.Name, n.Err)
+			p := problem.OfNode(n.Name, n.Err)
 			p.Message = "the node is unreachable and would be unable to rejoin after this change: " + p.Message
 			*ps = append(*ps, p)
 			continue

@@ -59,7 +59,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 func checkNoRivalLeft(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 	unread := lists.Filter(leaving, func(n *view.Node) bool { return !n.IsRead() })
 	for _, n := range unread {
-		isUp := v.StateOf(n) == view.Unreadable && view.NodeProblem(n.Name, n.Err).Code != problem.CodeHostKey
+		isUp := v.StateOf(n) == view.Unreadable && problem.OfNode(n.Name, n.Err).Code != problem.CodeHostKey
 		if isUp && v.QuorumModel().CouldHaveQuorum(view.NamesOf(unread), false) {
 			ps.Add(problem.CodeSecondQuorum, n.Name,
 				howto.Join(howto.Step("Power off the node first"), howto.OrIf("If you know that corosync is stopped there, use --force")),
@@ -98,7 +98,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 		return
 	}
 
-	p := view.NodeProblem(n.Name, n.Err)
+	p := problem.OfNode(n.Name, n.Err)
 	switch v.StateOf(n) {
 	case view.Member, view.Apart:
 		if s.Offline {
@@ -127,7 +127,7 @@ func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node, forc
 	p := problem.New(problem.Warning, problem.CodeOnline, n.Name, howto.Step("Power off the node"),
 		"the node is up, and corosync may still be running on it")
 	hasWorkload := v.IsPVE() || slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs)
-	isReinstalled := view.NodeProblem(n.Name, n.Err).Code == problem.CodeHostKey
+	isReinstalled := problem.OfNode(n.Name, n.Err).Code == problem.CodeHostKey
 	if hasWorkload && !isReinstalled && !force {
 		p = p.AsHarm(n.Name)
 	}

@@ -138,7 +138,7 @@ func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
 
 // checkSkippable refuses a node that does not answer, unless it may be taken for dead.
 func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroySpec) {
-	p := view.NodeProblem(n.Name, n.Err)
+	p := problem.OfNode(n.Name, n.Err)
 	switch v.StateOf(n) {
 	case view.Member, view.Apart:
 		refuseUnreachableMember(ps, n.Name, "Otherwise, restore access to the node, or power it off.")

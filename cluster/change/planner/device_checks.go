@@ -86,7 +86,7 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	}
 
 	if q.Facts.UID != 0 {
-		*ps = append(*ps, view.NodeProblem(host, q.Facts.Unread()))
+		*ps = append(*ps, problem.OfNode(host, q.Facts.Unread()))
 	}
 	if !q.Installed {
 		ps.Add(problem.CodeNotInstalled, host,

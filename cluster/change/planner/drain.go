@@ -66,7 +66,7 @@ func beginDrain(
 
 	for _, n := range chosen {
 		if purpose == risk.Drain && v.StateOf(n) == view.Unreachable && guest.AnyUnmanagedOn(v, n.Name) {
-			offline := view.NodeProblem(n.Name, n.Err)
+			offline := problem.OfNode(n.Name, n.Err)
 			offline.SetRemedy(howto.Join(offline.Remedy, guest.HowToRecover(n.Name)))
 			*ps = append(*ps, offline)
 			continue

@@ -96,7 +96,7 @@ func checkLost(ps *problem.Problems, v *view.View, n *view.Node) {
 		refuseLiveNode(ps, n.Name, "the node has left the quorate partition, but is still up")
 	case view.Unreachable:
 		if remote.HasAnswered(n.Err) {
-			refuseLiveNode(ps, n.Name, "a machine responds at the node's address ("+view.NodeProblem(n.Name, n.Err).Message+")")
+			refuseLiveNode(ps, n.Name, "a machine responds at the node's address ("+problem.OfNode(n.Name, n.Err).Message+")")
 		}
 	}
 }

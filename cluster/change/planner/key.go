@@ -71,7 +71,7 @@ func checkRotation(v *view.View) problem.Problems {
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
 	for _, n := range v.CheckRekeyable(&ps, nil) {
-		p := view.NodeProblem(n.Name, n.Err)
+		p := problem.OfNode(n.Name, n.Err)
 		switch v.StateOf(n) {
 		case view.Member, view.Apart, view.Unreadable: // it is up, so only the cause matters
 			if ps.HasCode(p.Code, p.Node) {

@@ -88,7 +88,7 @@ func (l *linkPlan) pickAddress(
 	case !s.picksAddresses() && present != "":
 		return present, true
 	case n.Facts == nil:
-		p := view.NodeProblem(n.Name, n.Err)
+		p := problem.OfNode(n.Name, n.Err)
 		p.Message = "cannot determine the node's address: " + p.Message
 		p.SetRemedy(howto.Join(p.Remedy,
 			howto.If(fmt.Sprintf("To set the address manually, add %s to the command", addressFlag(n.Name)))))

@@ -235,7 +235,7 @@ func describeMiss(v *view.View, n *view.Node) string {
 	if v.StateOf(n) == view.Unreachable {
 		return "the node is offline and will not receive the new corosync.conf"
 	}
-	return fmt.Sprintf("the node will not receive the new corosync.conf (%s)", view.NodeProblem(n.Name, n.Err).Message)
+	return fmt.Sprintf("the node will not receive the new corosync.conf (%s)", problem.OfNode(n.Name, n.Err).Message)
 }
 
 // lockOutAfterSync is lockOutAbsent for conf sync, which plans its own rollout. That gives nodes the file conf, and uses the
@@ -262,7 +262,7 @@ func (sy *syncing) warnOfAbsent(p *node.Plan, source *corosyncconf.File) {
 				later = view.SyncFirst(n.Name)
 			}
 			p.Notes.Warn(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, howto.None), later),
-				"the node will be skipped and will keep its corosync.conf: %s", view.NodeProblem(n.Name, n.Err).Message)
+				"the node will be skipped and will keep its corosync.conf: %s", problem.OfNode(n.Name, n.Err).Message)
 		}
 	}
 }

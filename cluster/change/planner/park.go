@@ -127,7 +127,7 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 		case i < 0:
 			v.RefuseUnknownNode(ps, name)
 		case !v.Nodes[i].IsRead():
-			p := view.NodeProblem(v.Nodes[i].Name, v.Nodes[i].Err)
+			p := problem.OfNode(v.Nodes[i].Name, v.Nodes[i].Err)
 			powerOn := howto.Join(howto.Step("Power on the node first, so that clusterctl can prevent corosync from starting on it"), p.Remedy)
 			p.SetRemedy(v.HowToReach(&v.Nodes[i], powerOn))
 			*ps = append(*ps, p)

@@ -46,7 +46,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 	pve.CheckWritable(ps, v)
 	v.CheckNodeIDs(ps)
 
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Conf == nil {
@@ -75,7 +75,7 @@ func checkAnswers(ps *problem.Problems, v *view.View) bool {
 
 // checkInSync checks that the node has the configuration of the cluster, and runs it if
 // corosync runs there.
-func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.FileJudge) {
+func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.FileChecker) {
 	if v.IsNewMachine(n) {
 		ps.Report(false, v.NewMachine(n))
 		return

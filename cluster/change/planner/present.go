@@ -248,7 +248,7 @@ func isInNetwork(n *view.Node, ring string, network netip.Prefix) bool {
 // still be adding it.
 func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked machine.NodeSpec) {
 	if n.Facts == nil {
-		*ps = append(*ps, view.NodeProblem(n.Name, n.Err))
+		*ps = append(*ps, problem.OfNode(n.Name, n.Err))
 		return
 	}
 
@@ -260,7 +260,7 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 	}
 
 	var differs problem.Problems
-	v.NewFileJudge().Check(&differs, n)
+	v.NewFileChecker().Check(&differs, n)
 	if len(differs) > 0 {
 		differs[0].Code = problem.CodeDifferent
 		*ps = append(*ps, differs...)

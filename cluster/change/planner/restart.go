@@ -74,7 +74,7 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 // CheckRestartable refuses to restart corosync on nodes whose files would not bring them back into the cluster.
 func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	for _, n := range nodes {
 		files.Check(ps, n)
 	}

@@ -116,7 +116,7 @@ func namesOnlyStoppedNodes(s ServiceSpec, v *view.View) bool {
 // A request for all nodes skips an offline node, and leaves that part undone. A node that was named must answer.
 func (s ServiceSpec) checkTakesPart(ps *problem.Problems, n *view.Node) bool {
 	if s.All && n.Facts == nil {
-		*ps = append(*ps, view.NodeProblem(n.Name, n.Err).AsUndone())
+		*ps = append(*ps, problem.OfNode(n.Name, n.Err).AsUndone())
 		return false
 	}
 	return view.CheckUsable(n, ps)
@@ -172,14 +172,14 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 // checkStart returns the nodes that a start is about, and those of them on which corosync does not run yet.
 func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []string, stopped []node.Member) {
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	v.CheckSameKey(ps, v.Conf)
 	v.CheckNothingPending(ps)
 
 	var stoppedNames []string
 	for _, n := range ChooseNodes(s, ps, v, "start") {
 		if s.All && n.Facts == nil { // it may be running already: see NotStarted
-			ps.Report(true, view.NodeProblem(n.Name, n.Err))
+			ps.Report(true, problem.OfNode(n.Name, n.Err))
 			continue
 		}
 		if !view.CheckUsable(n, ps) {

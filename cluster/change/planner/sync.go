@@ -196,11 +196,11 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 
 	n := &v.Nodes[i]
 	if n.Facts == nil {
-		*ps = append(*ps, view.NodeProblem(n.Name, n.Err))
+		*ps = append(*ps, problem.OfNode(n.Name, n.Err))
 		return nil
 	}
 
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	switch files.Verdict(n.Facts) {
 	case view.FileMissing, view.FileDefault, view.FileInvalid:
 		p := files.Problem(n)
@@ -329,7 +329,7 @@ func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) 
 			*ps = append(*ps, *noAnswer)
 		}
 		if !n.IsRead() && sy.view.StateOf(&n).IsInPartition() {
-			p := view.NodeProblem(n.Name, n.Err)
+			p := problem.OfNode(n.Name, n.Err)
 			p.Message = "this member is unreachable and would reload its old corosync.conf: " + p.Message
 			*ps = append(*ps, p)
 		}

@@ -108,7 +108,7 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 // checkParked checks that a parked node can return. The result is false if it does not answer.
 func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	if !n.IsRead() {
-		p := view.NodeProblem(n.Name, n.Err)
+		p := problem.OfNode(n.Name, n.Err)
 		p.SetRemedy(v.HowToReach(n,
 			howto.Join(howto.Step("Power on the node"), howToEditRecord("If its address has changed, correct it in the %s section"))))
 		*ps = append(*ps, p)

@@ -244,7 +244,7 @@ func (r request) operationObstacles(ctx context.Context) problem.Problems {
 	var ps problem.Problems
 	for _, name := range o.Nodes {
 		if n := r.v.Node(name); n != nil && !n.IsRead() {
-			ps = append(ps, view.NodeProblem(name, n.Err))
+			ps = append(ps, problem.OfNode(name, n.Err))
 		}
 	}
 	if len(ps) > 0 || o.State == operation.StateDone {

@@ -21,13 +21,13 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 	for _, name := range v.NodesWithout(members) {
 		switch n := v.Node(name); {
 		case !view.IsAmong(chosen, name) && v.StateOf(n).IsInPartition():
-			cause := view.NodeProblem(name, n.Err)
+			cause := problem.OfNode(name, n.Err)
 			ps.Warn(cause.Code, name, cause.Remedy, "this member cannot be checked during the operation: %s", cause.Message)
 		case !view.IsAmong(chosen, name):
 			ps.Warn(problem.CodeOffline, name, howto.None,
 				"the node is not an active member, so the cluster can tolerate fewer failures during this operation")
 		case !n.IsRead():
-			*ps = append(*ps, view.NodeProblem(name, n.Err))
+			*ps = append(*ps, problem.OfNode(name, n.Err))
 		default:
 			ps.Add(problem.CodeInactive, name, howToStartOrSkip(name), "corosync is not running")
 		}

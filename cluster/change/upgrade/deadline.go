@@ -115,7 +115,7 @@ func LastResort(v *view.View, chosen []*view.Node, order Order, refusal error) *
 		if n.Facts != nil {
 			names = append(names, n.Name)
 		} else {
-			plan.Notes = append(plan.Notes, view.NodeProblem(n.Name, n.Err).AsUndone())
+			plan.Notes = append(plan.Notes, problem.OfNode(n.Name, n.Err).AsUndone())
 		}
 	}
 	plan.Notes = slices.Concat(plan.Notes, order.Notes, membersLeftOn(v, chosen))

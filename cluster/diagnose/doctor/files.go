@@ -19,7 +19,7 @@ import (
 // findBadFiles finds faults in corosync.conf: those for which corosync refuses the file,
 // and those that cost quorum.
 func (d *diagnosis) findBadFiles() {
-	files := d.v.NewFileJudge()
+	files := d.v.NewFileChecker()
 	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		c := n.Facts.Conf
 		switch files.Verdict(n.Facts) {
@@ -181,7 +181,7 @@ func (d *diagnosis) findOutdatedApart() {
 
 // findOtherVersions finds nodes whose file is older or newer than the cluster's.
 func (d *diagnosis) findOtherVersions() {
-	files := d.v.NewFileJudge()
+	files := d.v.NewFileChecker()
 	var pending []string
 	runs := d.status.Cluster.ConfigVersion
 	current := max(runs, d.v.Conf.ConfigVersion())

@@ -60,7 +60,7 @@ func (d *diagnosis) findHalfDone() {
 			c.addEvidence("missing from the cluster's /etc/pve: " + h.OwnSettings.String())
 		}
 		if h.Node.Facts == nil {
-			c.addEvidence(view.NodeProblem(h.Node.Name, h.Node.Err).Message)
+			c.addEvidence(problem.OfNode(h.Node.Name, h.Node.Err).Message)
 		}
 	}
 }

@@ -167,7 +167,7 @@ func howToPlace(up []*view.Node) howto.Remedy {
 	steps = append(steps, howto.Step(fmt.Sprintf("Fix the problem on %s, which %s up and may be in another partition",
 		names, text.SingularOrPlural(len(up), "is", "are"))))
 	if !up[0].IsRead() {
-		steps = append(steps, view.NodeProblem(up[0].Name, up[0].Err).Remedy)
+		steps = append(steps, problem.OfNode(up[0].Name, up[0].Err).Remedy)
 	}
 	return howto.Join(append(steps, howto.If("If that is impossible, power off "+names+" and run doctor again"))...)
 }

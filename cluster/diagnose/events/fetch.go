@@ -52,7 +52,7 @@ func (q query) fetch(ctx context.Context, n *view.Node, conn node.Node, skew tim
 		f.err = f.read(ctx)
 	}
 	if f.err != nil {
-		p := view.NodeProblem(n.Name, f.err)
+		p := problem.OfNode(n.Name, f.err)
 		f.lines, f.gaps = nil, nil
 		f.addGap(q.End, "failed to read the log: "+p.Message, p.Remedy)
 	}

@@ -32,15 +32,13 @@ const (
 type FileJudge struct {
 	Cluster string // the cluster's name
 	Hash    string // of the cluster's file
-	version uint64
-	howTo   func() howto.Remedy // the remedy that gives a node the cluster's file
+	Version uint64 // its config_version
 }
 
 // NewFileJudge returns a FileJudge for the cluster's corosync.conf.
 func (v *View) NewFileJudge() FileJudge {
 	return FileJudge{
-		Cluster: v.Conf.Config().Totem.ClusterName, Hash: node.Hash(v.Conf.Bytes()), version: v.Conf.ConfigVersion(),
-		howTo: sync.OnceValue(v.howToSync),
+		Cluster: v.Conf.Config().Totem.ClusterName, Hash: node.Hash(v.Conf.Bytes()), Version: v.Conf.ConfigVersion(),
 	}
 }
 
@@ -61,7 +59,7 @@ func (j FileJudge) Verdict(f *node.Facts) fileVerdict {
 	case !f.Knows(node.PartConf):
 		return fileUnknown
 	case FileID(f) == j.Hash && c.Err == nil:
-		if seen := f.SeenState(); seen.Active && !f.RunsDefault() && seen.Version != j.version {
+		if seen := f.SeenState(); seen.Active && !f.RunsDefault() && seen.Version != j.Version {
 			return FilePending
 		}
 		return fileInSync
@@ -77,8 +75,19 @@ func (j FileJudge) Verdict(f *node.Facts) fileVerdict {
 	return FileDiffers
 }
 
+// FileChecker is a FileJudge that also says what to do about a file.
+type FileChecker struct {
+	FileJudge
+	howTo func() howto.Remedy // the remedy that gives a node the cluster's file
+}
+
+// NewFileChecker returns a FileChecker for the cluster's corosync.conf.
+func (v *View) NewFileChecker() FileChecker {
+	return FileChecker{v.NewFileJudge(), sync.OnceValue(v.howToSync)}
+}
+
 // Problem returns what is wrong with the file of a node, or nil.
-func (j FileJudge) Problem(n *Node) *problem.Problem {
+func (j FileChecker) Problem(n *Node) *problem.Problem {
 	newFault := func(code problem.Code, remedy howto.Remedy, format string, args ...any) *problem.Problem {
 		p := problem.New(problem.Error, code, n.Name, remedy, format, args...)
 		return &p
@@ -96,30 +105,30 @@ func (j FileJudge) Problem(n *Node) *problem.Problem {
 			howto.Join(howto.Step("First make sure that the node belongs to this cluster"), j.howTo()),
 			"%s belongs to a different cluster (%s)", node.ConfPath, c.ClusterName())
 	case FileDiffers:
-		if c.File.ConfigVersion() == j.version { // or neither has one
+		if c.File.ConfigVersion() == j.Version { // or neither has one
 			return newFault(problem.CodeConfigDrift, j.howTo(), "corosync.conf differs from the cluster's file, but not in config_version")
 		}
 		return newFault(problem.CodeConfigDrift, j.howTo(),
-			"corosync.conf (version %d) differs from the cluster's file (version %d)", c.File.ConfigVersion(), j.version)
+			"corosync.conf (version %d) differs from the cluster's file (version %d)", c.File.ConfigVersion(), j.Version)
 	case FilePending:
 		remedy := howto.Step("Apply this file on all members", howto.Tool("conf", "sync", "--from", n.Name))
 		return newFault(problem.CodeConfigPending, remedy,
-			"corosync.conf is at version %d, but corosync is running with version %d", j.version, n.Facts.SeenState().Version)
+			"corosync.conf is at version %d, but corosync is running with version %d", j.Version, n.Facts.SeenState().Version)
 	}
 	return nil
 }
 
 // Check refuses a node whose file is not the cluster's. Started with it, the node could
 // exit, or stop others from starting.
-func (j FileJudge) Check(ps *problem.Problems, n *Node) {
+func (j FileChecker) Check(ps *problem.Problems, n *Node) {
 	if j.Verdict(n.Facts) != FilePending {
 		j.CheckLoaded(ps, n)
 	}
 }
 
-// CheckLoaded makes the check of check, and refuses a node that runs another version than
+// CheckLoaded is Check, and also refuses a node that runs another version than
 // its file has.
-func (j FileJudge) CheckLoaded(ps *problem.Problems, n *Node) {
+func (j FileChecker) CheckLoaded(ps *problem.Problems, n *Node) {
 	if p := j.Problem(n); p != nil {
 		*ps = append(*ps, *p)
 	}

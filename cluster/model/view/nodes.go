@@ -145,16 +145,6 @@ func (v *View) NodesWithout(members []node.Member) []string {
 	return names
 }
 
-// NodeProblem makes a Problem of the error with which a node failed.
-func NodeProblem(node string, err error) problem.Problem {
-	ps := problem.ProblemsOf(err)
-	if len(ps) == 0 {
-		return problem.Problem{Severity: problem.Error, Code: problem.CodeFailed, Node: node}
-	}
-	ps[0].Node = node
-	return ps[0]
-}
-
 // CommandOnNode returns the command of a remedy that runs a script on a node, written with ssh.
 // It uses the node's name if the node was reached by it. Words in the script
 // that come from other machines must be quoted already.

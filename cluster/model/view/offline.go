@@ -27,7 +27,7 @@ func SyncFirst(node string) howto.Remedy {
 func (v *View) HowToReach(n *Node, ifOffline howto.Remedy) howto.Remedy {
 	switch v.StateOf(n) {
 	case Member, Apart, Unreadable:
-		return cmp.Or(NodeProblem(n.Name, n.Err).Remedy, howto.Step("Restore SSH access to the node"))
+		return cmp.Or(problem.OfNode(n.Name, n.Err).Remedy, howto.Step("Restore SSH access to the node"))
 	case Stopped, Unreachable:
 	}
 	return ifOffline

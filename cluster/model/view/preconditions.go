@@ -150,7 +150,7 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 	case isRunning && n.IsLoggedIn():
 		*ps = append(*ps, WhyUnknown(n)...)
 	case isRunning:
-		p := NodeProblem(n.Name, n.Err)
+		p := problem.OfNode(n.Name, n.Err)
 		p.Message = "this active member cannot be reached to update corosync.conf, so it would reload the old file: " + p.Message
 		*ps = append(*ps, p)
 	}
@@ -159,7 +159,7 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 // CheckNothingPending refuses to start a node while a member has not loaded its new
 // corosync.conf. The started node would be ahead of that member.
 func (v *View) CheckNothingPending(ps *problem.Problems) {
-	files := v.NewFileJudge()
+	files := v.NewFileChecker()
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; IsActive(n) && n.Conf != nil && files.Verdict(n.Facts) == FilePending {
 			p := files.Problem(n)
@@ -174,7 +174,7 @@ func (v *View) CheckNothingPending(ps *problem.Problems) {
 // not answer.
 func CheckUsable(n *Node, ps *problem.Problems) bool {
 	if n.Facts == nil {
-		*ps = append(*ps, NodeProblem(n.Name, n.Err))
+		*ps = append(*ps, problem.OfNode(n.Name, n.Err))
 		return false
 	}
 	*ps = append(*ps, n.Facts.Unread(node.PartConf, node.PartKey, node.PartJournal, node.PartPmxcfs)...)

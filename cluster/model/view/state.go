@@ -80,7 +80,7 @@ func isStopped(n *Node) bool { return n.IsRead() && quorumcheck.IsStopped(n.Fact
 
 // hasRefusedLogin reports whether a node has answered, but it or clusterctl has rejected the other's key.
 func hasRefusedLogin(n *Node) bool {
-	code := NodeProblem(n.Name, n.Err).Code
+	code := problem.OfNode(n.Name, n.Err).Code
 	return code == problem.CodeAuth || code == problem.CodeHostKey
 }
 
@@ -159,7 +159,7 @@ func (v *View) DescribeLackOfQuorum() string {
 // WhyUnplaced says why the partition of an Unreadable node is unknown.
 func WhyUnplaced(n *Node) string {
 	if !n.IsRead() {
-		return NodeProblem(n.Name, n.Err).Message
+		return problem.OfNode(n.Name, n.Err).Message
 	}
 	if silence := n.Facts.NoAnswer(); silence != nil {
 		return silence.Message

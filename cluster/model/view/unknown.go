@@ -17,7 +17,7 @@ func (e UnreadableError) Unwrap() error { return e.Err }
 // WhyUnknown returns the reasons why the state of a node that is up is not fully known.
 func WhyUnknown(n *Node) problem.Problems {
 	if n.IsLoggedIn() && !n.IsRead() {
-		return problem.Problems{NodeProblem(n.Name, n.Err)}
+		return problem.Problems{problem.OfNode(n.Name, n.Err)}
 	}
 
 	ps := n.Facts.Unread()
