@@ -113,7 +113,7 @@ test-sim: ## the fixed sample of the simulator's schedules that CI runs
 race: ## some unit tests with the race detector
 	sh hack/setup.sh race
 	CGO_ENABLED=1 $(GO) test -vet=off -race ./ssh ./cluster ./cluster/node ./cluster/operation/... \
-		$(addprefix ./cluster/,access/connect/... assess/netcheck/... model/machine) \
+		$(addprefix ./cluster/,access/connect/... assess/netcheck/... assess/preflight model/machine) \
 		$(addprefix ./cluster/change/,apply invite prepare) \
 		$(addprefix ./cluster/diagnose/,doctor/... events report)
 

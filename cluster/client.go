@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/queue"
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
@@ -110,7 +111,7 @@ func (t *Task) rootCauses(err error) error {
 			machines.Nodes = append(machines.Nodes, view.Node{Name: f.Node, Facts: f})
 		}
 	}
-	if causes := machines.RootCauses(refusals, t.unaffectedMachines()...); !slices.Equal(causes, refusals) {
+	if causes := advice.RootCauses(&machines, refusals, t.unaffectedMachines()...); !slices.Equal(causes, refusals) {
 		return causes
 	}
 	return err
@@ -119,7 +120,7 @@ func (t *Task) rootCauses(err error) error {
 // unaffectedMachines returns the new machines whose checks need nothing that is unreadable. A machine is checked against
 // the cluster, and against the name resolution and the /etc/pve of the other new machines.
 func (t *Task) unaffectedMachines() []string {
-	if t.View != nil && len(t.View.WhyUnknown()) > 0 {
+	if t.View != nil && len(advice.WhyUnknown(t.View)) > 0 {
 		return nil
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -56,7 +57,7 @@ func (c *Client) lockOutAfterRollback(ctx context.Context, failed *node.Plan, lo
 	}
 
 	for _, n := range v.LockedOut() { // a late rollback has not brought it back
-		p := v.LockedOutProblem(n)
+		p := advice.LockedOutProblem(v, n)
 		p.Severity = problem.Warning
 		c.warn(p)
 	}
@@ -86,13 +87,13 @@ func (c *Client) lockOutAfterRollback(ctx context.Context, failed *node.Plan, lo
 // leftBehindProblem describes a node that has missed a rollback. err is why it could not be locked out, or nil.
 func leftBehindProblem(v *view.View, name string, err error) problem.Problem {
 	if err == nil {
-		return problem.New(problem.Warning, problem.CodeOwed, name, view.HowToLetInLater(name),
+		return problem.New(problem.Warning, problem.CodeOwed, name, advice.HowToLetInLater(name),
 			"the node missed the rollback, so it has been locked out with a new authkey")
 	}
 
 	ps := problem.ProblemsOf(err)
 	reason := slices.Concat(ps.Errors(), ps)[0].Message
-	return problem.New(problem.Warning, problem.CodeOwed, name, view.SyncFirst(name),
+	return problem.New(problem.Warning, problem.CodeOwed, name, advice.SyncFirst(name),
 		"the node missed the rollback, which raised the config_version, and could not be locked out (%s)%s",
 		reason, text.OrNothing("; ", v.OldFileDanger()))
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"clusterctl/cluster/assess/preflight"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/model/machine"
@@ -70,7 +71,7 @@ func (t *Task) checkSecondQuorum(ctx context.Context, v *view.View, nodes map[st
 // corosync or pmxcfs would be stopped and could not start again. It also refuses a plan that lets a Proxmox VE node
 // rejoin with a database that has diverged from the cluster's. It changes nothing. A Client calls it before Approve.
 func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error {
-	if err := machine.Preflight(ctx, t.Plan, t.View, t.Facts, nodes); err != nil {
+	if err := preflight.Check(ctx, t.Plan, t.View, t.Facts, nodes); err != nil {
 		return err
 	}
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/planner"
@@ -52,7 +53,7 @@ func (c *Client) warnOfSplitBrain(v *view.View) {
 
 // warnOfUnknown says why a report may be incomplete.
 func (c *Client) warnOfUnknown(v *view.View) {
-	for _, p := range v.WhyUnknown() {
+	for _, p := range advice.WhyUnknown(v) {
 		c.warn(p)
 	}
 }
@@ -62,7 +63,7 @@ func (c *Client) warnOfUnknown(v *view.View) {
 func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []planner.ConfVersion, err error) {
 	err = c.read(ctx, seeds, askNodes, func(v *view.View, nodes map[string]node.Node) (err error) {
 		c.warnOfSplitBrain(v)
-		unread := v.WhyUnread(node.PartJournal)
+		unread := advice.WhyUnread(v, node.PartJournal)
 		isJournalRead := func(f *node.Facts) bool { return f.Knows(node.PartJournal) }
 		if !slices.ContainsFunc(v.ReachedFacts(), isJournalRead) {
 			return asError(unread)

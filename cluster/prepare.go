@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/assess/preflight"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/prepare"
 	"clusterctl/cluster/model/machine"
@@ -223,7 +224,7 @@ func (r *taskRun) replanNewNodes(ctx context.Context, hosts []string, makePlan n
 		return err
 	}
 	notesShown := len(t.Plan.Notes)
-	if err := machine.CheckPlugins(t.Plan, t.View, t.Facts).Err(); err != nil {
+	if err := preflight.CheckPlugins(t.Plan, t.View, t.Facts).Err(); err != nil {
 		return err
 	}
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/internal/lists"
+
 	"github.com/spf13/cobra"
 )
 
@@ -23,7 +25,7 @@ func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
 	for line := range strings.Lines(string(released)) {
 		path, own, _ := strings.Cut(line, ":")
 		command, rest, err := root.Find(strings.Fields(path)[1:])
-		if err != nil || len(rest) > 0 {
+		if err != nil || len(lists.Without(rest, command.ValidArgs)) > 0 {
 			t.Errorf("%s is gone", path)
 			continue
 		}

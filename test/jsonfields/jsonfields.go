@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
 
@@ -62,6 +63,9 @@ const optional = " optional"
 // listFields adds a line to fields for each value that the JSON of a type has. The lines begin with
 // path and end with suffix.
 func listFields(t *testing.T, typ reflect.Type, path, suffix string, fields map[string]bool) {
+	if typ == reflect.TypeFor[problem.Problem]() {
+		typ = reflect.TypeFor[problem.Document]()
+	}
 	if sample := sampleOf(typ); sample != nil {
 		var value any
 		text, err := json.Marshal(sample)

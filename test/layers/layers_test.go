@@ -36,6 +36,7 @@ var layers = [][]string{
 	{"cluster/workload/pve/harm"},
 	{"cluster/workload/pve/pmxcfs"},
 	{"cluster/workload/pve/pveconf"},
+	{"cluster/advice"},
 	{"cluster/model/..."},
 	{"cluster/operation"},
 	{"cluster/operation/..."},
@@ -153,9 +154,9 @@ func TestViolationsAreFound(t *testing.T) {
 	}
 	want := []string{
 		"cluster/model/view/up.go imports cluster/change/planner, which is above it",
+		"cluster/node/op/up.go imports cluster/node, which is above it",
 		"cluster/stray is in no layer",
 		"cmd/clusterctl/lab.go imports test/lab, which is above it",
-		"cluster/node/op/up.go imports cluster/node, which is above it",
 	}
 	if diff := cmp.Diff(want, violations(t, module)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -22,6 +22,7 @@ var corePackages = []string{
 	"./cluster/votes/votequorum",
 	"./cluster/votes/quorumcheck",
 	"./cluster/model/view",
+	"./cluster/advice",
 	"./cluster/change/planner",
 	"./cluster/assess/splitbrain",
 	"./cluster/assess/status",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
@@ -51,7 +52,7 @@ func (c *Connector) FindOperations(ctx context.Context, seeds []node.PlanNode) (
 		r.askAll(ctx, more, is)
 	}
 	ops := operation.WithMembers(operation.Operations(r.foundFacts()), r.foundFacts())
-	unread := (&view.View{Nodes: r.found}).WhyUnread(node.PartJournal)
+	unread := advice.WhyUnread((&view.View{Nodes: r.found}), node.PartJournal)
 	if len(ops) == 0 && len(unread) > 0 {
 		r.closeAll()
 		return FoundOperations{}, unread

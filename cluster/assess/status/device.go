@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -100,7 +101,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		if n.Conf == nil {
 			continue
 		}
-		if len(view.WhyUnknown(n)) > 0 {
+		if len(advice.WhyNodeUnknown(n)) > 0 {
 			s.Nodes = append(s.Nodes, DeviceOnNode(v, n, nil, arbiter))
 			continue
 		}
@@ -114,7 +115,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 			s.Problems = append(s.Problems, DeviceProblem(v, n, seen[n.Name], arbiter, err))
 		}
 	}
-	s.Problems = append(s.Problems, v.WhyUnknown()...)
+	s.Problems = append(s.Problems, advice.WhyUnknown(v)...)
 	if arbiter == nil {
 		p := problem.OfNode(d.Host, err)
 		p.Severity = problem.Warning

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
@@ -126,7 +127,7 @@ func pmxcfsImpact(v *view.View) []Impact {
 	var impact []Impact
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if f := n.Facts; f != nil && f.PVE != nil && !f.PVE.Writable && len(view.WhyUnknown(n)) == 0 {
+		if f := n.Facts; f != nil && f.PVE != nil && !f.PVE.Writable && len(advice.WhyNodeUnknown(n)) == 0 {
 			impact = append(impact, Impact{Kind: ImpactPmxcfs, Node: n.Name,
 				Message: "/etc/pve cannot be written on " + n.Name + ", so no guest can start there"})
 		}

@@ -3,6 +3,7 @@ package status
 import (
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/finding"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
@@ -25,7 +26,7 @@ func withLockedOut(all []finding.Finding, v *view.View) []finding.Finding {
 	})
 
 	for _, n := range lockedOut {
-		all = append(all, finding.Of(v.LockedOutProblem(n)))
+		all = append(all, finding.Of(advice.LockedOutProblem(v, n)))
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/finding"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/model/machine"
@@ -30,8 +31,8 @@ func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names
 	if len(parts) > 1 {
 		diagnoseSplit(&ps, v, s, parts)
 	}
-	if !v.CheckNodelist(&ps) {
-		return finding.OfAll(append(ps, v.WhyUnknown()...))
+	if !advice.CheckNodelist(&ps, v) {
+		return finding.OfAll(append(ps, advice.WhyUnknown(v)...))
 	}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; view.IsActive(n) && n.Facts.Runtime.Err != nil && view.LacksProvider(n) {
@@ -39,7 +40,7 @@ func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names
 		}
 		diagnoseNode(&ps, v, &v.Nodes[i], s.Nodes[i])
 		if v.Nodes[i].Facts == nil {
-			v.HintAtPmxcfs(&ps[len(ps)-1])
+			advice.HintAtPmxcfs(v, &ps[len(ps)-1])
 		}
 	}
 	diagnoseMembers(&ps, v, s, names, parts)
@@ -48,7 +49,7 @@ func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names
 	var later problem.Problems
 	diagnoseDevice(&later, v)
 	diagnoseOperations(&later, v.AfterMissedRollbacks())
-	all := slices.Concat(finding.OfAll(v.MergeNotRoot(ps)), findDownLinks(v, s), finding.OfAll(later))
+	all := slices.Concat(finding.OfAll(advice.MergeNotRoot(v, ps)), findDownLinks(v, s), finding.OfAll(later))
 	return withHalfAdded(withLockedOut(all, v), v)
 }
 
@@ -60,14 +61,14 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
 	switch {
 	case len(parts) == 0 && v.HasUnreadableNode(): // diagnoseNode names the nodes that did not answer
-	case len(parts) == 0 && !v.CheckProvider(ps): // CheckProvider has added the problem
+	case len(parts) == 0 && !advice.CheckProvider(ps, v): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
 	case len(parts) == 0 && !v.HaveOneFile():
-		ps.Add(problem.CodeNotQuorate, "", v.WhoseFile(),
+		ps.Add(problem.CodeNotQuorate, "", advice.WhoseFile(v),
 			"corosync is not running on any reachable node, and corosync.conf differs between the nodes")
 	case len(parts) == 0:
-		ps.Add(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
+		ps.Add(problem.CodeNotQuorate, "", advice.HowToStartAll(v), "corosync is not running on any reachable node")
 	case s.Quorum.Unknown:
 		ps.Add(problem.CodeNotQuorate, "", howto.Step("Fix the errors on the other nodes first"),
 			"the partition with %s has no quorum, and the other nodes could not be queried", problem.AndList(s.Partitions[0]))
@@ -102,7 +103,7 @@ func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.
 	for _, p := range s.Partitions {
 		texts = append(texts, text.PlusList(p))
 	}
-	remedy := cmp.Or(v.HowToRejoin(), v.HowToStopAhead(), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
+	remedy := cmp.Or(advice.HowToRejoin(v), advice.HowToStopAhead(v), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
 		var commands []howto.Command
 		for _, n := range gone {
@@ -153,7 +154,7 @@ func notQuorateRemedy(v *view.View) howto.Remedy {
 		return howto.Step("Start corosync on "+problem.AndList(down), howto.Tool(append([]string{"start"}, down...)...))
 	}
 	if len(v.NodesIn(view.Apart, view.Unreadable)) > 0 {
-		return v.HowToBringBack(view.NamesOf(v.NodesIn(view.Apart, view.Unreadable, view.Unreachable))...)
+		return advice.HowToBringBack(v, view.NamesOf(v.NodesIn(view.Apart, view.Unreadable, view.Unreachable))...)
 	}
 	const bringBack = "Bring the missing nodes back online."
 	if v.HasDevice() {
@@ -181,9 +182,9 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 		*ps = append(*ps, unreachedProblem(v, n))
 	case f.UID != 0, n.Conf == nil && len(unread) > 0: // too little is known to say more
 	case f.IsUnmanaged:
-		*ps = append(*ps, view.Unmanaged(n))
+		*ps = append(*ps, machine.Unmanaged(n))
 	case n.Conf == nil:
-		*ps = append(*ps, v.NotListed(n))
+		*ps = append(*ps, advice.NotListed(v, n))
 	case s.Reinstalled:
 		*ps = append(*ps, v.NewMachine(n))
 	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
@@ -251,7 +252,7 @@ func startAgain(v *view.View, n *view.Node) howto.Remedy {
 	if !v.IsQuorate() || v.HasClusterFile(n.Facts) {
 		return howto.Step("Start corosync", start)
 	}
-	update := v.SyncCommand()
+	update := advice.SyncCommand(v)
 	if n.Facts.MayRunCorosync() {
 		return howto.Step("Stop corosync, update its configuration, and start it again", howto.Tool("stop", n.Name), update, start)
 	}
@@ -268,10 +269,10 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 		switch last := v.LastVersion(n.ID); {
 		case n.ID == 0 || n.Member || n.Reachable || last == 0 || last >= s.Cluster.ConfigVersion:
 		case v.LocksOut(last):
-			ps.Warn(problem.CodeOwed, n.Name, view.HowToLetInLater(n.Name),
+			ps.Warn(problem.CodeOwed, n.Name, advice.HowToLetInLater(n.Name),
 				"the node missed a configuration change and is locked out, so it can boot without disturbing the cluster")
 		default:
-			ps.Warn(problem.CodeOwed, n.Name, view.SyncFirst(n.Name),
+			ps.Warn(problem.CodeOwed, n.Name, advice.SyncFirst(n.Name),
 				"the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
 				last, s.Cluster.ConfigVersion, text.OrNothing("; ", v.OldFileDanger()))
 		}
@@ -326,7 +327,7 @@ func hasUsableKey(f *node.Facts) bool {
 // diagnoseConfig finds files that differ between nodes, and files that differ from the
 // running configuration.
 func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosyncconf.Config) {
-	files := v.NewFileChecker()
+	files := advice.NewFileChecker(v)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Facts == nil || n.Conf == nil || s.Nodes[i].Reinstalled {
@@ -343,23 +344,23 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 			diagnosePmxcfs(ps, v, n)
 		}
 	}
-	view.DiagnoseUnloaded(ps, v)
+	advice.DiagnoseUnloaded(ps, v)
 	diagnoseVersions(ps, v, s)
 	if v.NeedsKeyFile(v.Conf) && !v.IsPVE() {
-		remedy := sync.OnceValue(v.HowToSyncKey)
+		remedy := sync.OnceValue(func() howto.Remedy { return advice.HowToSyncKey(v) })
 		for _, name := range NamesWithOddKey(v) {
 			ps.Add(problem.CodeKeyDrift, name, remedy(), "the authkey does not match the key on the other nodes")
 		}
 	}
 	if gone := view.NodesWithOldKey(v); len(gone) > 0 {
-		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+		ps.Warn(problem.CodeKeyOwed, "", advice.HowToReplaceKey(v),
 			"the authkey has not been rotated since %s left the cluster", problem.AndList(gone))
 	}
 	if exposed := view.NodesWithExposedKey(v); len(exposed) > 0 {
-		ps.Warn(problem.CodeKeyOwed, "", view.HowToReplaceKey(v),
+		ps.Warn(problem.CodeKeyOwed, "", advice.HowToReplaceKey(v),
 			"the authkey has not been rotated since it was readable by users other than root on %s", problem.AndList(exposed))
 	}
-	if risk, isAtRisk := v.ReloadRisk(); isAtRisk {
+	if risk, isAtRisk := advice.ReloadRisk(v); isAtRisk {
 		*ps = append(*ps, risk)
 	} else if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].QuorumStatus()
@@ -370,7 +371,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	}
 	isBusy := func(f *node.Facts) bool { return len(f.Ops) > 0 }
 	if pair, isPair := v.Pair(); isPair && !slices.ContainsFunc(v.ReachedFacts(), isBusy) {
-		pair.FindSpareVotes(ps, problem.Warning)
+		advice.FindSpareVotes(ps, pair, problem.Warning)
 	}
 }
 
@@ -407,7 +408,7 @@ func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
 		}
 	}
 	if len(running) > 1 {
-		ps.Add(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", v.SyncCommand()),
+		ps.Add(problem.CodeVersionDrift, "", howto.Step("Apply the same configuration on all nodes", advice.SyncCommand(v)),
 			"the nodes are running different configuration versions: %s", nodesByVersion(running))
 	}
 	if len(corosyncs) > 1 {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/finding"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/machine"
@@ -240,7 +241,7 @@ func quorumView(p *view.Partition) Quorum {
 func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, main *view.Partition) Node {
 	s := Node{Name: n.Name, Local: n.Local, Corosync: "unknown", Links: []Link{}}
 	s.Reachable = n.IsLoggedIn()
-	s.Incomplete = len(view.WhyUnknown(n)) > 0
+	s.Incomplete = len(advice.WhyNodeUnknown(n)) > 0
 	if n.Conf != nil {
 		s.ID, s.Votes = n.Conf.ID, n.Conf.Votes
 	}

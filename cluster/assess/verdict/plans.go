@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
@@ -116,9 +117,9 @@ func AskToStop(
 	}
 
 	var reasons problem.Problems
-	view.CheckAnswered(&reasons, v)
+	advice.CheckAnswered(&reasons, v)
 	for _, n := range chosen {
-		view.CheckUsable(n, &reasons)
+		advice.CheckUsable(n, &reasons)
 	}
 
 	evidence[0].Accepted = accepted
@@ -130,7 +131,7 @@ func AskToStop(
 	}
 
 	answer := &Answer{
-		Reasons:  v.RootCauses(reasons),
+		Reasons:  advice.RootCauses(v, reasons),
 		Warnings: append(d.Warnings, accepted.Unused()...),
 		Basis:    basisOf(v, evidence[0]),
 	}
@@ -148,7 +149,7 @@ func findOperations(v *view.View) problem.Problems {
 	var ps problem.Problems
 	for _, n := range v.Nodes {
 		if n.Facts != nil && len(ps) == 0 {
-			view.CheckIdle(&ps, n.Facts, n.Name)
+			advice.CheckIdle(&ps, n.Facts, n.Name)
 		}
 	}
 	return ps

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -110,7 +111,7 @@ func (r *Rechecker) recheckStop(
 	var ps problem.Problems
 	for _, name := range s.Nodes {
 		if v.Node(name) == nil {
-			v.RefuseUnknownNode(&ps, name)
+			advice.RefuseUnknownNode(&ps, v, name)
 			return ps
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/bootnet"
 	"clusterctl/cluster/model/view"
@@ -250,13 +251,13 @@ func (j *judge) howToStop(running []*view.Node) howto.Remedy {
 	case len(running) > 1:
 		return howto.Join(howto.Step("Stop fewer nodes at a time"), orStopAll)
 	case len(missing) > 0:
-		return howto.Join(j.v.HowToBringBack(missing...), orStopAll)
+		return howto.Join(advice.HowToBringBack(j.v, missing...), orStopAll)
 	}
 	return howto.Step("Stop the whole cluster instead", stopAll)
 }
 
 func (j *judge) howToRestart() howto.Remedy {
-	remedy := j.v.HowToBringBack(j.v.MissingNodes()...)
+	remedy := advice.HowToBringBack(j.v, j.v.MissingNodes()...)
 	if remedy == howto.None {
 		remedy = howto.Step("Add another node first, so that quorum does not depend on this one")
 		if !j.v.HasDevice() {

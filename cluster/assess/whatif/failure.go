@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/nic"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
@@ -94,7 +95,7 @@ func (f Failure) names(n *view.Node) bool { return slices.Contains(f.Nodes, n.Na
 func (c *cluster) resolve(ps *problem.Problems, f Failure) Failure {
 	for _, name := range f.Nodes {
 		if c.v.FindNode(name) < 0 {
-			c.v.RefuseUnknownNode(ps, name)
+			advice.RefuseUnknownNode(ps, c.v, name)
 		}
 	}
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/model/view"
@@ -93,13 +94,13 @@ func (o Outcome) endsLike(other Outcome) bool {
 
 // checkCluster adds the first reason, if any, why no forecast is possible for the cluster.
 func checkCluster(ps *problem.Problems, v *view.View) {
-	if ok := v.CheckProvider(ps); !ok {
+	if ok := advice.CheckProvider(ps, v); !ok {
 		return
 	}
-	if ok := v.CheckNodelist(ps); !ok {
+	if ok := advice.CheckNodelist(ps, v); !ok {
 		return
 	}
-	if ok := view.CheckAnswered(ps, v); !ok {
+	if ok := advice.CheckAnswered(ps, v); !ok {
 		return
 	}
 
@@ -117,7 +118,7 @@ func checkCluster(ps *problem.Problems, v *view.View) {
 func begin(ctx context.Context, v *view.View, nodes map[string]node.Node, asked []Failure) (*cluster, []Failure, error) {
 	var ps problem.Problems
 	checkCluster(&ps, v)
-	if err := v.RootCauses(ps).Err(); err != nil {
+	if err := advice.RootCauses(v, ps).Err(); err != nil {
 		return nil, nil, err
 	}
 
@@ -371,7 +372,7 @@ func (c *cluster) newOutcome(f Failure, e risk.Effects, quorate []risk.Side, sec
 // addUnknowns adds what makes any forecast uncertain: members that could not be read, and moves that are under way.
 func (c *cluster) addUnknowns(e *risk.Effects, known evidence) {
 	for _, n := range c.members {
-		if reasons := view.WhyUnknown(n); len(reasons) > 0 {
+		if reasons := advice.WhyNodeUnknown(n); len(reasons) > 0 {
 			e.AddUnknown(reasons[0].Remedy, "%s: %s", n.Name, reasons[0].Message)
 		} else if n.Facts == nil {
 			e.AddUnknown(howto.Step("Check the cluster status for details", howto.Tool("status")),
@@ -425,7 +426,7 @@ func (c *cluster) howToKeepQuorum(f Failure) howto.Remedy {
 	case f.Kind == Link:
 		return howto.Step("Check the state of the other links, and repair them", howto.Tool("link", "list"))
 	case len(c.v.NodesIn(view.Apart, view.Unreadable)) > 0: // a start would not help them
-		return c.v.HowToBringBack(offline...)
+		return advice.HowToBringBack(c.v, offline...)
 	case len(offline) > 0:
 		return howto.Step("Bring "+problem.NamesOrCount(offline)+" back online", howto.Tool("start", "--all"))
 	case c.v.HasDevice() && !c.v.HasDeviceVotes():

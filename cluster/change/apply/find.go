@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/access/connect"
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/model/machine"
@@ -74,7 +75,7 @@ func (f *forecaster) readClusterFrom(ctx context.Context, seeds []node.PlanNode)
 	if err := splitbrain.Find(v).Err(); err != nil {
 		return err
 	}
-	if !v.CheckAsked(&ps) {
+	if !advice.CheckAsked(&ps, v) {
 		return ps
 	}
 	if len(v.Names()) > 0 { // with multicast, corosync needs no nodelist

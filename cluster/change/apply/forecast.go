@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/local"
+	"clusterctl/cluster/assess/preflight"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/desired"
 	"clusterctl/cluster/change/planner"
@@ -145,7 +146,7 @@ func (f *forecaster) planAll(ctx context.Context) ([]*Plan, error) {
 			return nil, ps
 		}
 		if len(plans) == 0 { // the later ones are checked when their turn has come
-			if err := machine.Preflight(ctx, p.Plan, p.View, p.Facts, f.nodes); err != nil {
+			if err := preflight.Check(ctx, p.Plan, p.View, p.Facts, f.nodes); err != nil {
 				return nil, err
 			}
 		}

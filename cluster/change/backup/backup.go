@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/backupfile"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
@@ -76,10 +77,10 @@ func Take(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte
 
 // findSources returns the nodes that can be read. It refuses a cluster that is being changed, or that restore could not build.
 func findSources(ps *problem.Problems, v *view.View) []*source {
-	if !v.CheckAsked(ps) || !v.CheckNodelist(ps) {
+	if !advice.CheckAsked(ps, v) || !advice.CheckNodelist(ps, v) {
 		return nil
 	}
-	v.CheckNodeIDs(ps)
+	advice.CheckNodeIDs(ps, v)
 	var sources []*source
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
@@ -88,11 +89,11 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 			cause := problem.OfNode(n.Name, n.Err)
 			ps.AddUndone(problem.CodeOffline, n.Name, cause.Remedy, "this node's files are not included in the backup: %s", cause.Message)
 		case !n.Facts.Knows(node.PartConf):
-			view.CheckUsable(n, ps)
+			advice.CheckUsable(n, ps)
 		case !n.Facts.Conf.IsOfCluster():
 			ps.AddUndone(problem.CodeOffline, n.Name, howto.None, "the node has no cluster configuration, so its files were not backed up")
 		default:
-			view.CheckUsable(n, ps)
+			advice.CheckUsable(n, ps)
 			sources = append(sources, &source{Node: n})
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -16,12 +17,12 @@ import (
 func (f *File) Drift(v *view.View) problem.Problems {
 	var ps problem.Problems
 	for _, facts := range v.ReachedFacts() {
-		view.CheckIdle(&ps, facts, facts.Node)
+		advice.CheckIdle(&ps, facts, facts.Node)
 	}
 	if len(ps) > 0 { // the operation may be between two files
 		return ps
 	}
-	files := v.NewFileChecker()
+	files := advice.NewFileChecker(v)
 	for _, n := range v.Nodes {
 		if n.Conf == nil || n.Facts == nil {
 			continue
@@ -37,7 +38,7 @@ func (f *File) Drift(v *view.View) problem.Problems {
 	}
 	for _, u := range view.FindUnloaded(v, view.SyncedMembers(v), v.Conf) {
 		if slices.ContainsFunc(u.Changes, isListed) {
-			ps = append(ps, u.AsProblem(v, ""))
+			ps = append(ps, advice.AsProblem(u, v, ""))
 		}
 	}
 	return ps
@@ -60,7 +61,7 @@ func AsDifferences(drift problem.Problems) []Difference {
 func Uncertainties(v *view.View) problem.Problems {
 	var ps problem.Problems
 	var stopped []string
-	files := v.NewFileChecker()
+	files := advice.NewFileChecker(v)
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
 		case n.Conf == nil:
@@ -79,9 +80,9 @@ func Uncertainties(v *view.View) problem.Problems {
 		ps.Add(problem.CodeInactive, "", howto.Step("Start corosync", howto.Tool(append([]string{"start"}, stopped...)...)),
 			"corosync is not running on %s", strings.Join(stopped, ", "))
 	}
-	view.DiagnoseUnloaded(&ps, v)
+	advice.DiagnoseUnloaded(&ps, v)
 	for _, facts := range v.ReachedFacts() {
-		view.CheckIdle(&ps, facts, facts.Node)
+		advice.CheckIdle(&ps, facts, facts.Node)
 	}
 	for i := range ps {
 		ps[i].Severity = problem.Warning

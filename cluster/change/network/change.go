@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
@@ -182,7 +183,7 @@ func PlanChange(s Change, v *view.View, networks []Host) (*node.Plan, error) {
 	}
 	if i := slices.IndexFunc(named, func(name string) bool { return v.FindNode(name) < 0 }); i >= 0 {
 		var ps problem.Problems
-		v.RefuseUnknownNode(&ps, named[i])
+		advice.RefuseUnknownNode(&ps, v, named[i])
 		return nil, ps
 	}
 	t := task{command: "net " + string(s.Action), nodes: s.Nodes, confirm: s.Confirm, stage: s.Stage, force: s.Force}
@@ -268,7 +269,7 @@ func chooseNetworks(v *view.View, ps *problem.Problems, t task, networks []Host)
 		case n.IsRead() && i >= 0:
 			chosen = append(chosen, &nodeChange{Host: &networks[i], view: n})
 		case !v.StateOf(n).IsInPartition(): // else CheckReadyIgnoringAddresses has refused
-			ps.Add(problem.CodeUnreachable, n.Name, v.HowToReach(n,
+			ps.Add(problem.CodeUnreachable, n.Name, advice.HowToReach(v, n,
 				howto.Step("Bring the node back online first, or select the other nodes with --node")),
 				"cannot change the network of an unreachable node")
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
@@ -78,7 +79,7 @@ func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules [
 		if isMatched(rules, a) {
 			remedy := howto.Join(howto.Step("Bring the node back online first"),
 				howto.OrIf("Alternatively, remove it from the cluster", howto.Tool("delnode", "--offline", n.Node)))
-			ps.Add(problem.CodeUnreachable, n.Node, v.HowToReach(n.view, remedy),
+			ps.Add(problem.CodeUnreachable, n.Node, advice.HowToReach(v, n.view, remedy),
 				"the node is unreachable and would keep its old address %s", a)
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -295,7 +296,7 @@ func (b builder) guarded(s node.Step) node.Step {
 // UpdateStep returns the step that installs packages on the node of a request with Maintain. It follows Steps.Down.
 func UpdateStep(v *view.View, r Request, format string) node.Step {
 	b := builder{v: v, Request: r}
-	refused, _ := v.RefusedByNextCorosync(v.EffectiveConfig())
+	refused, _ := advice.RefusedByNextCorosync(v, v.EffectiveConfig())
 	update := op.InstallUpdates(op.Update{HoldsServices: !b.keepsCorosync(), RefusesNextCorosync: refused != ""})
 	if b.keepsCorosync() {
 		return b.guarded(b.step("update", node.ClassStop, format, append(b.stopMasterOps(), update)...))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -150,7 +151,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	n := v.ListedEntry(f)
 	if n == nil {
 		if parked := v.FindParked(f.Hostname); parked != nil {
-			view.RefuseParked(ps, parked.Label())
+			advice.RefuseParked(ps, parked.Label())
 		}
 		return
 	}
@@ -179,7 +180,7 @@ func checkNotListed(v *view.View, ps *problem.Problems, f *node.Facts) {
 	default:
 		ps.Add(problem.CodeExists, f.Node,
 			howto.Join(
-				howto.If("If the node's configuration is out of date, synchronize it", v.SyncCommand()),
+				howto.If("If the node's configuration is out of date, synchronize it", advice.SyncCommand(v)),
 				howto.Step("Start the node", howto.Tool("start", f.Node)),
 			),
 			"already part of cluster %s (node id %d), but corosync is not running", name, n.ID)

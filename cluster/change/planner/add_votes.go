@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -20,7 +21,7 @@ func (a *adding) howToAfford(n corosyncconf.Node) howto.Remedy {
 		return howto.Step("Give the node fewer votes")
 	}
 
-	remedy := a.v.HowToBringBack(away...)
+	remedy := advice.HowToBringBack(a.v, away...)
 
 	canJoinWithoutVote := !view.NeedsEqualVotes(a.v.Conf.Config()) && !a.join.IsUnparking && !a.isReturning(n)
 	if canJoinWithoutVote {

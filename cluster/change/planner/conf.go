@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
@@ -420,7 +421,7 @@ func reportNewFindings(ps *problem.Problems, old, wanted *corosyncconf.File, tar
 // without one. No node has quorum to lose there. So the change is planned as if
 // corosync ran on no node.
 func (s ConfSpec) addsProvider(v *view.View) bool {
-	if !s.Restart || v.CheckProvider(&problem.Problems{}) {
+	if !s.Restart || advice.CheckProvider(&problem.Problems{}, v) {
 		return false
 	}
 	wanted, err := s.apply(v.Conf, node.OldestRelease(v.ReachedFacts()))

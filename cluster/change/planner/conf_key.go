@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -38,7 +39,7 @@ func (s ConfSpec) checkKey(v *view.View, ps *problem.Problems, wanted *corosyncc
 		return
 	}
 	if !s.installsFirstKey(v, wanted) {
-		v.CheckSameKey(ps, wanted)
+		advice.CheckSameKey(ps, v, wanted)
 		return
 	}
 	if owners := lists.Filter(v.Names(), func(name string) bool { return v.Node(name).Facts.Key.Exists }); len(owners) > 0 {

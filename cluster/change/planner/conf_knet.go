@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -28,7 +29,7 @@ func chooseKnetIDs(ps *problem.Problems, v *view.View, wanted *corosyncconf.File
 	}
 	for _, n := range view.ParkedIn(wanted) {
 		if n.ID > view.MaxKnetID {
-			view.RefuseParked(ps, n.Label())
+			advice.RefuseParked(ps, n.Label())
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/csync2"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -115,7 +116,7 @@ func (d *deleting) leaveCsync2() error {
 	d.roll.addSteps(steps...)
 
 	if len(blockers) == 0 {
-		d.plan.Notes = slices.Concat(d.plan.Notes, d.v.CompareCsync2Without(gone))
+		d.plan.Notes = slices.Concat(d.plan.Notes, advice.CompareCsync2Without(d.v, gone))
 		return nil
 	}
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -29,7 +30,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 
 		i := v.FindNode(name)
 		if i < 0 {
-			v.RefuseUnknownNode(ps, name)
+			advice.RefuseUnknownNode(ps, v, name)
 			continue
 		}
 
@@ -166,7 +167,7 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 		switch {
 		case leaves && n.Facts == nil: // findLeaving has reported it already
 		case leaves && !v.CountsMember(n.Conf.ID) && isCorosyncIdle(&n):
-			view.CheckUsable(&n, ps)
+			advice.CheckUsable(&n, ps)
 		default:
 			rest.Nodes = append(rest.Nodes, n)
 		}

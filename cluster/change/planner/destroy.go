@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
@@ -41,10 +42,10 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	if !checkClusterName(v, &ps, s.Name) {
 		return nil, ps
 	}
-	if !v.CheckAsked(&ps) {
+	if !advice.CheckAsked(&ps, v) {
 		return nil, ps
 	}
-	if !v.CheckNodelist(&ps) {
+	if !advice.CheckNodelist(&ps, v) {
 		return nil, ps
 	}
 
@@ -56,7 +57,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 		case !n.IsRead():
 			checkSkippable(v, &ps, n, s)
 		default:
-			if view.CheckUsable(n, &ps) {
+			if advice.CheckUsable(n, &ps) {
 				names = append(names, n.Name)
 			}
 		}

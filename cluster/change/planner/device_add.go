@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -113,7 +114,7 @@ func (s DeviceSpec) planMissing(
 		if n.Conf == nil || n.Facts == nil {
 			continue
 		}
-		if !view.CheckUsable(n, &ps) {
+		if !advice.CheckUsable(n, &ps) {
 			continue
 		}
 

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
@@ -60,7 +61,7 @@ func beginDrain(
 	if ps.Err() != nil {
 		return nil, risk.Stop{}
 	}
-	if !view.CheckAnswered(ps, v) {
+	if !advice.CheckAnswered(ps, v) {
 		return nil, risk.Stop{}
 	}
 
@@ -72,14 +73,14 @@ func beginDrain(
 			continue
 		}
 
-		isUsable := view.CheckUsable(n, ps)
+		isUsable := advice.CheckUsable(n, ps)
 		if isUsable && !view.IsActive(n) {
 			ps.Add(problem.CodeInactive, n.Name, howToStartFirst(n.Name), "corosync is not running")
 		}
 	}
 
 	if ps.Err() == nil {
-		isWhole := view.CheckOnePartition(v, ps, view.Partitions(v))
+		isWhole := advice.CheckOnePartition(v, ps, view.Partitions(v))
 		if isWhole && !v.IsQuorate() {
 			ps.Add(problem.CodeNotQuorate, "", howToSeeStatus(),
 				"cannot move resources or guests: the cluster is not quorate")

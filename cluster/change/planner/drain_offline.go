@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -52,7 +53,7 @@ func ReadLostNodes(ctx context.Context, s ServiceSpec, v *view.View, nodes map[s
 // chooseLostNodes returns the nodes of a request. They are in the nodelist, or have left guests in /etc/pve.
 func chooseLostNodes(s ServiceSpec, v *view.View) ([]string, error) {
 	var ps problem.Problems
-	if !v.CheckAsked(&ps) || !view.CheckAnswered(&ps, v) {
+	if !advice.CheckAsked(&ps, v) || !advice.CheckAnswered(&ps, v) {
 		return nil, ps
 	}
 	if !v.IsPVE() {
@@ -69,12 +70,12 @@ func chooseLostNodes(s ServiceSpec, v *view.View) ([]string, error) {
 		if n := v.Node(name); n != nil {
 			checkLost(&ps, v, n)
 		} else if v.FindParked(name) != nil || !guest.AnyOn(v, name) {
-			v.RefuseUnknownNode(&ps, name)
+			advice.RefuseUnknownNode(&ps, v, name)
 		}
 	}
 	for _, name := range s.To {
 		if v.FindNode(name) < 0 {
-			v.RefuseUnknownNode(&ps, name)
+			advice.RefuseUnknownNode(&ps, v, name)
 		}
 	}
 	if ps.Err() == nil {
@@ -89,7 +90,7 @@ func checkLost(ps *problem.Problems, v *view.View, n *view.Node) {
 		remedy := howto.Step("To migrate the guests of a running node, omit --offline", howto.Tool("drain", n.Name))
 		if !n.IsRead() {
 			remedy = howto.Join(howto.If("If the node has only just failed, wait for corosync to notice, and run the command again"),
-				v.HowToReach(n, howto.None))
+				advice.HowToReach(v, n, howto.None))
 		}
 		ps.Add(problem.CodeOnline, n.Name, remedy, "the node is a cluster member, so its guests may be running")
 	case view.Apart, view.Stopped, view.Unreadable:
@@ -117,7 +118,7 @@ func checkMembersCanRecover(ps *problem.Problems, v *view.View) {
 	}
 
 	for _, n := range v.NodesIn(view.Member) {
-		if !view.CheckUsable(n, ps) || n.Facts.PVE == nil {
+		if !advice.CheckUsable(n, ps) || n.Facts.PVE == nil {
 			continue
 		}
 		if n.Facts.PVE.CheckPmxcfs(ps, n.Name) && n.Facts.CheckJoined(ps, n.Name) && !n.Facts.PVE.Writable {

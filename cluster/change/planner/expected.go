@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -99,7 +100,7 @@ func checkPartition(ps *problem.Problems, v *view.View) *view.Partition {
 	if !checkAnswers(ps, v) {
 		return nil
 	}
-	if !v.CheckProvider(ps) {
+	if !advice.CheckProvider(ps, v) {
 		return nil
 	}
 
@@ -107,7 +108,7 @@ func checkPartition(ps *problem.Problems, v *view.View) *view.Partition {
 	if part == nil {
 		return nil
 	}
-	if !v.CheckNodelist(ps) {
+	if !advice.CheckNodelist(ps, v) {
 		return nil
 	}
 	return part
@@ -125,7 +126,7 @@ func checkPartitionMembers(ps *problem.Problems, v *view.View, part *view.Partit
 		}
 
 		*ps = append(*ps, n.Facts.Unread(node.PartKey, node.PartJournal)...)
-		view.CheckIdle(ps, n.Facts, n.Name)
+		advice.CheckIdle(ps, n.Facts, n.Name)
 		members = append(members, node.Member{Name: n.Name, ID: n.Conf.ID})
 	}
 	return members
@@ -212,7 +213,7 @@ func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.P
 // checkAskedIsPlaced refuses to change the only known partition if the admin has chosen a node that may be in another one.
 func checkAskedIsPlaced(ps *problem.Problems, v *view.View) {
 	for _, n := range v.NodesIn(view.Unreadable) {
-		if causes := view.WhyUnknown(n); n.Asked && len(causes) > 0 && !v.IsQuorate() {
+		if causes := advice.WhyNodeUnknown(n); n.Asked && len(causes) > 0 && !v.IsQuorate() {
 			ps.Add(problem.CodePartition, "",
 				howto.Say(fmt.Sprintf("Make sure that corosync is stopped on %s, then use -H to select a node in the partition you want to change.", n.Name)),
 				"%s is up and may be in another partition: %s", n.Name, causes[0].Message)
@@ -268,7 +269,7 @@ func choosePartition(ps *problem.Problems, v *view.View) *view.Partition {
 	parts := view.Partitions(v)
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNoRunning, "", v.HowToStartAll(), "corosync is not running on any reachable node")
+		ps.Add(problem.CodeNoRunning, "", advice.HowToStartAll(v), "corosync is not running on any reachable node")
 		return nil
 	case 1:
 		return parts[0]

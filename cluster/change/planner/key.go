@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -60,7 +61,7 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 			return nil, blockers
 		}
 
-		p.Notes = slices.Concat(p.Notes, v.CompareCsync2Without(gone))
+		p.Notes = slices.Concat(p.Notes, advice.CompareCsync2Without(v, gone))
 		r.addSteps(steps...)
 		return r, r.planRekey(key)
 	})
@@ -70,7 +71,7 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 func checkRotation(v *view.View) problem.Problems {
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
-	for _, n := range v.CheckRekeyable(&ps, nil) {
+	for _, n := range advice.CheckRekeyable(&ps, v, nil) {
 		p := problem.OfNode(n.Name, n.Err)
 		switch v.StateOf(n) {
 		case view.Member, view.Apart, view.Unreadable: // it is up, so only the cause matters
@@ -206,7 +207,7 @@ type keyAfterRemoval struct {
 func checkRekey(v *view.View, notes *problem.Problems, leaving []*view.Node) keyAfterRemoval {
 	holders := problem.AndList(view.NamesOf(leaving))
 	var ps problem.Problems
-	v.CheckRekeyable(&ps, leaving)
+	advice.CheckRekeyable(&ps, v, leaving)
 	for _, p := range ps {
 		if p.Code != problem.CodeKeyUnused {
 			notes.AddUndone(problem.CodeKeyOwed, p.Node, p.Remedy, "the authkey known to %s will not be rotated: %s", holders, p.Message)
@@ -251,7 +252,7 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 			howto.Join(
 				howto.If("If the cluster should be running, start it", howto.Tool("start", "--all")),
 				howto.OrIf("If the cluster should stay stopped, do the following instead"),
-				v.SyncFromMost(),
+				advice.SyncFromMost(v),
 			),
 			"the cluster uses encryption, but %s could not be read from any running member", node.KeyPath)
 		return nil, ps

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -50,7 +51,7 @@ func (l *linkPlan) checkGivenAddresses(ps *problem.Problems, s LinkChange) map[s
 	for typedName, addr := range s.Addrs {
 		i := l.v.FindNode(typedName)
 		if i < 0 {
-			l.v.RefuseUnknownNode(ps, typedName)
+			advice.RefuseUnknownNode(ps, l.v, typedName)
 			continue
 		}
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -25,7 +26,7 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 				var ps problem.Problems
 				ps.Add(problem.CodeConfigInvalid, n.Label(),
 					howto.Join(
-						l.v.HowToReach(&node, howto.Step("Bring the node back online")),
+						advice.HowToReach(l.v, &node, howto.Step("Bring the node back online")),
 						howto.Or("Alternatively, set the name manually",
 							howto.Tool("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME")),
 					),

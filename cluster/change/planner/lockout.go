@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -47,7 +48,7 @@ func (r *rollout) lockOutAbsent() error {
 		return nil
 	}
 	for _, n := range absent {
-		r.plan.Notes.Warn(problem.CodeOwed, n.Name, howto.Join(r.view.HowToReach(n, howto.None), view.HowToLetInLater(n.Name)),
+		r.plan.Notes.Warn(problem.CodeOwed, n.Name, howto.Join(advice.HowToReach(r.view, n, howto.None), advice.HowToLetInLater(n.Name)),
 			"%s, so it will be locked out with a new authkey", describeMiss(r.view, n))
 	}
 	return r.planLockOut()
@@ -88,7 +89,7 @@ func (r *rollout) findLockOutObstacle(since uint64, held ...*corosyncconf.File) 
 	}
 
 	var ps problem.Problems
-	r.view.CheckRekeyable(&ps, lists.Filter(r.view.NodesIn(view.Member, view.Apart, view.Stopped), func(n *view.Node) bool {
+	advice.CheckRekeyable(&ps, r.view, lists.Filter(r.view.NodesIn(view.Member, view.Apart, view.Stopped), func(n *view.Node) bool {
 		return !slices.Contains(r.nodes, n.Name) || !view.IsActive(n) && r.plan.Blobs[r.keyHash()] != nil // it leaves, or gets the key
 	}))
 	planned := &view.View{Conf: r.conf}
@@ -98,7 +99,7 @@ func (r *rollout) findLockOutObstacle(since uint64, held ...*corosyncconf.File) 
 		planned.Nodes = append(planned.Nodes, view.Node{Name: f.Node, Conf: &corosyncconf.Node{}, Facts: &withKey})
 	}
 	if len(ps) == 0 {
-		planned.CheckRekeyable(&ps, nil)
+		advice.CheckRekeyable(&ps, planned, nil)
 	}
 
 	switch {
@@ -204,7 +205,7 @@ func findActingPacemaker(v *view.View, names []string) string {
 func (r *rollout) noteUnprotected(absent []*view.Node, obstacle string) {
 	v := r.view
 	for _, n := range absent {
-		danger, later := v.OldFileDanger(), view.SyncFirst(n.Name)
+		danger, later := v.OldFileDanger(), advice.SyncFirst(n.Name)
 		if v.LacksVersion(n) {
 			danger = "its file has no config_version, so corosync will start with the old settings and rejoin if they allow it"
 		}
@@ -212,7 +213,7 @@ func (r *rollout) noteUnprotected(absent []*view.Node, obstacle string) {
 			later = howToSyncLater()
 		}
 
-		remedy := howto.Join(v.HowToReach(n, howto.Step("Bring the node back online first")),
+		remedy := howto.Join(advice.HowToReach(v, n, howto.Step("Bring the node back online first")),
 			howto.Say("If you continue without it, update it later as follows."), later)
 		r.plan.Notes.AddHarm(problem.CodeOwed, []string{n.Name}, n.Name, remedy,
 			"%s, and cannot be locked out (%s)%s", describeMiss(v, n), obstacle, text.OrNothing("; ", danger))
@@ -259,9 +260,9 @@ func (sy *syncing) warnOfAbsent(p *node.Plan, source *corosyncconf.File) {
 		if n := &v.Nodes[i]; n.Conf != nil && !n.IsRead() && view.HasNodeID(listed, n.Conf.ID) {
 			later := howToSyncLater()
 			if last := v.LastVersion(n.Conf.ID); last > 0 && last < source.ConfigVersion() && !v.LocksOut(last) {
-				later = view.SyncFirst(n.Name)
+				later = advice.SyncFirst(n.Name)
 			}
-			p.Notes.Warn(problem.CodeOwed, n.Name, howto.Join(v.HowToReach(n, howto.None), later),
+			p.Notes.Warn(problem.CodeOwed, n.Name, howto.Join(advice.HowToReach(v, n, howto.None), later),
 				"the node will be skipped and will keep its corosync.conf: %s", problem.OfNode(n.Name, n.Err).Message)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -28,7 +29,7 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 		return Majority{}
 	}
 
-	pair.FindSpareVotes(ps, problem.Error)
+	advice.FindSpareVotes(ps, pair, problem.Error)
 	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
 	if isArmed {
 		ps.Warn(problem.CodeQuorum, "", howto.Step("Do not change corosync.conf while this operation is running"),

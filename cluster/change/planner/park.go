@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
@@ -38,7 +39,7 @@ type ParkSpec struct {
 func Park(s ParkSpec, v *view.View, guests guest.Inventory) (*node.Plan, error) {
 	v = v.WithNodeIDs()
 	var ps problem.Problems
-	if !v.CheckAsked(&ps) {
+	if !advice.CheckAsked(&ps, v) {
 		return nil, ps
 	}
 
@@ -110,7 +111,7 @@ func checkParkedKeepName(v *view.View, ps *problem.Problems, wanted corosyncconf
 		return
 	}
 	for _, n := range view.ParkedIn(v.Conf) {
-		view.RefuseParked(ps, n.Label())
+		advice.RefuseParked(ps, n.Label())
 	}
 }
 
@@ -125,11 +126,11 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 				"already parked; the node will not be powered off")
 		case v.FindParked(name) != nil:
 		case i < 0:
-			v.RefuseUnknownNode(ps, name)
+			advice.RefuseUnknownNode(ps, v, name)
 		case !v.Nodes[i].IsRead():
 			p := problem.OfNode(v.Nodes[i].Name, v.Nodes[i].Err)
 			powerOn := howto.Join(howto.Step("Power on the node first, so that clusterctl can prevent corosync from starting on it"), p.Remedy)
-			p.SetRemedy(v.HowToReach(&v.Nodes[i], powerOn))
+			p.SetRemedy(advice.HowToReach(v, &v.Nodes[i], powerOn))
 			*ps = append(*ps, p)
 		case v.IsNewMachine(&v.Nodes[i]):
 			ps.Report(false, v.NewMachine(&v.Nodes[i]))

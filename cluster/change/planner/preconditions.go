@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -19,7 +20,7 @@ func CheckReadyForChange(v *view.View, ps *problem.Problems, force bool) {
 	if found.HasCode(problem.CodePartition, "") { // lost addresses may explain the partition, and come with a remedy
 		found = append(found, lostAddresses(v)...)
 	}
-	v.CheckRingNames(&found)
+	advice.CheckRingNames(&found, v)
 	*ps = append(*ps, found...)
 }
 
@@ -29,53 +30,53 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 	if !checkAnswers(ps, v) {
 		return
 	}
-	if !v.CheckProvider(ps) {
+	if !advice.CheckProvider(ps, v) {
 		return
 	}
 
 	parts := view.Partitions(v)
-	isWhole := view.CheckOnePartition(v, ps, parts)
+	isWhole := advice.CheckOnePartition(v, ps, parts)
 	if isWhole && !parts[0].IsQuorate() && !force {
 		ps.Add(problem.CodeNotQuorate, "", howToRegainVotes(v), "the cluster is not quorate")
 	}
 
-	if !v.CheckNodelist(ps) {
+	if !advice.CheckNodelist(ps, v) {
 		return
 	}
 
 	pve.CheckWritable(ps, v)
-	v.CheckNodeIDs(ps)
+	advice.CheckNodeIDs(ps, v)
 
-	files := v.NewFileChecker()
+	files := advice.NewFileChecker(v)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Conf == nil {
 			continue
 		}
 		if n.Facts == nil {
-			v.CheckAway(ps, n)
+			advice.CheckAway(ps, v, n)
 			continue
 		}
 
-		isUsable := view.CheckUsable(n, ps)
+		isUsable := advice.CheckUsable(n, ps)
 		if isUsable && n.Facts.UID == 0 {
 			checkInSync(v, ps, n, files)
 		}
 	}
-	v.CheckSameKey(ps, v.Conf)
+	advice.CheckSameKey(ps, v, v.Conf)
 }
 
 // checkAnswers runs the first two checks of most commands, and reports whether both have passed.
 func checkAnswers(ps *problem.Problems, v *view.View) bool {
-	if !v.CheckAsked(ps) {
+	if !advice.CheckAsked(ps, v) {
 		return false
 	}
-	return view.CheckAnswered(ps, v)
+	return advice.CheckAnswered(ps, v)
 }
 
 // checkInSync checks that the node has the configuration of the cluster, and runs it if
 // corosync runs there.
-func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files view.FileChecker) {
+func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files advice.FileChecker) {
 	if v.IsNewMachine(n) {
 		ps.Report(false, v.NewMachine(n))
 		return
@@ -108,5 +109,5 @@ func checkNewNode(ps *problem.Problems, f *node.Facts, name string, join *view.J
 	if !join.Dissolves(f) { // the plan stops HA first
 		companion.CheckDefaultStop(ps, f, name)
 	}
-	view.CheckIdle(ps, f, name)
+	advice.CheckIdle(ps, f, name)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
@@ -253,14 +254,14 @@ func checkMembership(n *view.Node, ps *problem.Problems, v *view.View, asked mac
 	}
 
 	var busy problem.Problems
-	view.CheckIdle(&busy, n.Facts, n.Name)
+	advice.CheckIdle(&busy, n.Facts, n.Name)
 	if len(busy) > 0 {
 		*ps = append(*ps, busy...)
 		return
 	}
 
 	var differs problem.Problems
-	v.NewFileChecker().Check(&differs, n)
+	advice.NewFileChecker(v).Check(&differs, n)
 	if len(differs) > 0 {
 		differs[0].Code = problem.CodeDifferent
 		*ps = append(*ps, differs...)

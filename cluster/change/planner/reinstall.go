@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -43,31 +44,31 @@ func withoutListed(v *view.View, entries []*corosyncconf.Node) *view.View {
 // checkReturn checks that nodes can return under their old entries. This needs
 // no reload, so it requires less than a new configuration does.
 func checkReturn(v *view.View, ps *problem.Problems) {
-	if !v.CheckNodelist(ps) {
+	if !advice.CheckNodelist(ps, v) {
 		return
 	}
-	if view.CheckAnswered(ps, v) {
+	if advice.CheckAnswered(ps, v) {
 		checkQuorumForReturn(v, ps)
 	}
 
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Conf != nil && n.Facts != nil {
-			view.CheckUsable(n, ps)
+			advice.CheckUsable(n, ps)
 		}
 	}
 
 	pve.CheckWritable(ps, v)
-	v.CheckSameKey(ps, v.Conf)
-	v.CheckNothingPending(ps)
-	view.CheckNoMemberAhead(ps, v, nil)
+	advice.CheckSameKey(ps, v, v.Conf)
+	advice.CheckNothingPending(ps, v)
+	advice.CheckNoMemberAhead(ps, v, nil)
 }
 
 // checkQuorumForReturn requires one partition. It also requires quorum if nodes are unreachable or unreadable,
 // because those may have quorum and a newer file, and on Proxmox VE, where pmxcfs joins only quorate members.
 func checkQuorumForReturn(v *view.View, ps *problem.Problems) {
 	parts := view.Partitions(v)
-	if !view.CheckOnePartition(v, ps, parts) {
+	if !advice.CheckOnePartition(v, ps, parts) {
 		return
 	}
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
@@ -15,13 +16,13 @@ import (
 const howToAllowFullRestart = "Use --restart to stop corosync on all nodes and then start it again."
 
 func howToRegainVotes(v *view.View) howto.Remedy {
-	return cmp.Or(v.HowToBringBack(v.MissingNodes()...), howToSeeStatus())
+	return cmp.Or(advice.HowToBringBack(v, v.MissingNodes()...), howToSeeStatus())
 }
 
 // howToGainQuorum advises lowering the expected votes on host only if none of the missing nodes may be running corosync.
 func howToGainQuorum(v *view.View, host string, votes int) howto.Remedy {
 	up := view.NamesOf(v.NodesIn(view.Apart, view.Unreadable))
-	return cmp.Or(v.HowToBringBack(up...), operation.RemedyForQuorum(host, votes))
+	return cmp.Or(advice.HowToBringBack(v, up...), operation.RemedyForQuorum(host, votes))
 }
 
 func howToSeeStatus() howto.Remedy {
@@ -38,7 +39,7 @@ func howToStopFirst(name string) howto.Remedy {
 
 // howToBringBack returns the remedy for nodes that are missing, and may be dead.
 func howToBringBack(v *view.View, names ...string) howto.Remedy {
-	return howto.Join(v.HowToBringBack(names...), howToRemoveDead(v, names...))
+	return howto.Join(advice.HowToBringBack(v, names...), howToRemoveDead(v, names...))
 }
 
 // howToRemoveDead says how to remove those of the nodes that may be dead. It returns "" if all of them are up.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/search"
@@ -59,7 +60,7 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 	// what the cluster has under the name of a parked node is no leftover
 	for _, name := range []string{s.Node, s.Name} {
 		if v.FindParked(name) != nil {
-			view.RefuseParked(&ps, name)
+			advice.RefuseParked(&ps, name)
 			return nil, "", ps
 		}
 	}
@@ -72,11 +73,11 @@ func (s RenameSpec) subject(v *view.View) (n *view.Node, from string, err error)
 		n = &v.Nodes[i]
 		from = v.Nodes[i].Conf.Name
 	default:
-		v.RefuseUnknownNode(&ps, s.Node)
+		advice.RefuseUnknownNode(&ps, v, s.Node)
 		return nil, "", ps
 	}
 
-	if !view.CheckUsable(n, &ps) {
+	if !advice.CheckUsable(n, &ps) {
 		return nil, "", ps
 	}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
@@ -74,13 +75,13 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 // CheckRestartable refuses to restart corosync on nodes whose files would not bring them back into the cluster.
 func CheckRestartable(ps *problem.Problems, v *view.View, nodes []*view.Node) {
-	files := v.NewFileChecker()
+	files := advice.NewFileChecker(v)
 	for _, n := range nodes {
 		files.Check(ps, n)
 	}
-	v.CheckSameKey(ps, v.Conf)
-	v.CheckNothingPending(ps)
-	view.CheckStartBeside(ps, v, view.NamesOf(nodes))
+	advice.CheckSameKey(ps, v, v.Conf)
+	advice.CheckNothingPending(ps, v)
+	advice.CheckStartBeside(ps, v, view.NamesOf(nodes))
 	pacemaker.WarnOfIdleSBD(ps, nodes)
 }
 

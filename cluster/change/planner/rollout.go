@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
@@ -148,7 +149,7 @@ func (r *rollout) finishPlan() error {
 	p.Quorum.Before = v.VotingNow(v.Conf.Config())
 	p.Quorum.After = view.QuorumPoint(r.plannedTally())
 
-	v.WarnMixedVersions(p)
+	advice.WarnMixedVersions(v, p)
 	WarnOfManagedConf(p, v.Conf)
 
 	var ps problem.Problems

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -91,7 +92,7 @@ func (r *rollout) checkUnversionedNodes(ps *problem.Problems) {
 		return
 	}
 	for _, n := range away {
-		remedy := howto.Join(r.view.HowToReach(n, howto.Step("Bring the node back online first")), howToRemoveDead(r.view, view.NamesOf(away)...))
+		remedy := howto.Join(advice.HowToReach(r.view, n, howto.Step("Bring the node back online first")), howToRemoveDead(r.view, view.NamesOf(away)...))
 		ps.Report(r.force, problem.New(problem.Error, problem.CodeOwed, n.Name, remedy,
 			"the node's corosync.conf has no config_version, so it would rejoin without this change (%s) and count votes differently",
 			changes[i].Words))

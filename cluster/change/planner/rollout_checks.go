@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -47,7 +48,7 @@ func (r *rollout) noteUnloaded() error {
 
 // beyondReloadProblem is the problem of an earlier edit that a reload does not activate.
 func beyondReloadProblem(v *view.View, u view.Unloaded) problem.Problem {
-	p := u.AsProblem(v, "")
+	p := advice.AsProblem(u, v, "")
 	p.Message = fmt.Sprintf("corosync on %s has not loaded an earlier configuration change (%s), and a reload is not enough to apply it",
 		problem.NamesOrCount(u.Nodes), u.Describe())
 	return p

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
@@ -58,12 +59,12 @@ func (s ServiceSpec) stopOf(purpose risk.Purpose, nodes []string) risk.Stop {
 // is a node of the cluster. verb is the command, for the remedy.
 func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string) []*view.Node {
 	var chosen []*view.Node
-	if !v.CheckAsked(ps) {
+	if !advice.CheckAsked(ps, v) {
 		return nil
 	}
 
 	needsVotes := verb == "restart" || verb == "stop" && !s.All || verb == "start" && !namesOnlyStoppedNodes(s, v)
-	if needsVotes && !view.CheckAnswered(ps, v) {
+	if needsVotes && !advice.CheckAnswered(ps, v) {
 		return nil
 	}
 	if s.All && len(s.Nodes) > 0 {
@@ -76,7 +77,7 @@ func ChooseNodes(s ServiceSpec, ps *problem.Problems, v *view.View, verb string)
 	for _, name := range s.Nodes {
 		i := v.FindNode(name)
 		if i < 0 {
-			v.RefuseUnknownNode(ps, name)
+			advice.RefuseUnknownNode(ps, v, name)
 			continue
 		}
 		wanted[i] = true
@@ -119,7 +120,7 @@ func (s ServiceSpec) checkTakesPart(ps *problem.Problems, n *view.Node) bool {
 		*ps = append(*ps, problem.OfNode(n.Name, n.Err).AsUndone())
 		return false
 	}
-	return view.CheckUsable(n, ps)
+	return advice.CheckUsable(n, ps)
 }
 
 // Start plans the start of nodes. A plan without steps means that all of them are running already.
@@ -172,9 +173,9 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 
 // checkStart returns the nodes that a start is about, and those of them on which corosync does not run yet.
 func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []string, stopped []node.Member) {
-	files := v.NewFileChecker()
-	v.CheckSameKey(ps, v.Conf)
-	v.CheckNothingPending(ps)
+	files := advice.NewFileChecker(v)
+	advice.CheckSameKey(ps, v, v.Conf)
+	advice.CheckNothingPending(ps, v)
 
 	var stoppedNames []string
 	for _, n := range ChooseNodes(s, ps, v, "start") {
@@ -182,7 +183,7 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 			ps.Report(true, problem.OfNode(n.Name, n.Err))
 			continue
 		}
-		if !view.CheckUsable(n, ps) {
+		if !advice.CheckUsable(n, ps) {
 			continue
 		}
 		if v.IsNewMachine(n) {
@@ -207,7 +208,7 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 		}
 	}
 
-	view.CheckStartBeside(ps, v, stoppedNames)
+	advice.CheckStartBeside(ps, v, stoppedNames)
 	return nodes, stopped
 }
 
@@ -409,7 +410,7 @@ func NotStarted(v *view.View) problem.Problems {
 	for _, n := range left {
 		if !n.IsRead() {
 			startLater := howto.If("Once the node is reachable, start it", howto.Tool("start", "--all"))
-			ps.Add(problem.CodeAbsent, n.Name, howto.Join(v.HowToReach(n, howto.Step("Bring the node back online")), startLater),
+			ps.Add(problem.CodeAbsent, n.Name, howto.Join(advice.HowToReach(v, n, howto.Step("Bring the node back online")), startLater),
 				"not started because the node is unreachable; %s", kept)
 		} else {
 			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Remedy,

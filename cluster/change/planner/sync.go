@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -62,7 +63,7 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	if sy.reload {
 		sy.planKey(p, key)
 		err = sy.planReload(p, source)
-		v.WarnMixedVersions(p)
+		advice.WarnMixedVersions(v, p)
 	} else {
 		sy.planFiles(p, source, key)
 	}
@@ -152,7 +153,7 @@ func (sy *syncing) chooseSource(ps *problem.Problems, from string) *corosyncconf
 		return sy.runs[0].Facts.Conf.File
 	}
 	if sy.view.SyncSource() != nil {
-		remedy = sy.view.HowToSync("corosync.conf")
+		remedy = advice.HowToSync(sy.view, "corosync.conf")
 	}
 	if len(sy.runs) == 0 {
 		ps.Add(problem.CodeConfigPending, "", remedy,
@@ -190,7 +191,7 @@ func (sy *syncing) rivalsWithQuorum() (rivals []*view.Node) {
 func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File {
 	i := v.FindNode(name)
 	if i < 0 {
-		v.RefuseUnknownNode(ps, name)
+		advice.RefuseUnknownNode(ps, v, name)
 		return nil
 	}
 
@@ -200,7 +201,7 @@ func fileOf(v *view.View, ps *problem.Problems, name string) *corosyncconf.File 
 		return nil
 	}
 
-	files := v.NewFileChecker()
+	files := advice.NewFileChecker(v)
 	switch files.Verdict(n.Facts) {
 	case view.FileMissing, view.FileDefault, view.FileInvalid:
 		p := files.Problem(n)
@@ -261,7 +262,7 @@ func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed b
 		checkUnlisted(n, ps)
 		return false
 	}
-	if !view.CheckUsable(n, ps) {
+	if !advice.CheckUsable(n, ps) {
 		return false
 	}
 	if sy.view.IsNewMachine(n) {
@@ -293,11 +294,11 @@ func checkUnlisted(n *view.Node, ps *problem.Problems) {
 // checkReload refuses a reload that would cut off members, or that would not activate
 // the source file.
 func (sy *syncing) checkReload(ps *problem.Problems, source *corosyncconf.File) {
-	sy.view.CheckRingNames(ps)
+	advice.CheckRingNames(ps, sy.view)
 	separatedNodes := lists.Filter(sy.keys, func(name string) bool { return view.IsActive(sy.view.Node(name)) })
 	switch {
 	case len(sy.parts) > 1:
-		ps.Add(problem.CodePartition, "", sy.view.HowToEndSplit(),
+		ps.Add(problem.CodePartition, "", advice.HowToEndSplit(sy.view),
 			"the cluster is split into %d partitions with different configurations", len(sy.parts))
 	case len(separatedNodes) > 0 && (sy.view.NeedsKeyFile(sy.view.Conf) || sy.view.NeedsKeyFile(source)):
 		ps.Add(problem.CodeKeyDrift, "",
@@ -345,7 +346,7 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 
 	u := sy.edits[0]
 	if slices.ContainsFunc(u.Changes, func(c corosyncconf.Change) bool { return c.Node }) {
-		sy.view.WithNodeIDs().CheckNodeIDs(ps)
+		advice.CheckNodeIDs(ps, sy.view.WithNodeIDs())
 	}
 	if u.IsReloadable() {
 		return
@@ -578,7 +579,7 @@ func checkMembersShareKey(v *view.View) error {
 	}
 
 	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, "", v.HowToSyncKey(), "cannot determine which authkey is correct: the members have different keys")
+	ps.Add(problem.CodeKeyDrift, "", advice.HowToSyncKey(v), "cannot determine which authkey is correct: the members have different keys")
 	return ps
 }
 
@@ -601,7 +602,7 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 	var ps problem.Problems
 	ps.Add(problem.CodeKeyDrift, n.Name,
 		howto.Step("First copy the cluster's authkey to the node, then synchronize again with that node as the source",
-			v.SyncCommand(), howto.Tool("conf", "sync", "--from", n.Name)),
+			advice.SyncCommand(v), howto.Tool("conf", "sync", "--from", n.Name)),
 		"the node's authkey differs from the one that the members are using")
 	return ps
 }

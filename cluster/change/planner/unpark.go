@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
@@ -97,7 +98,7 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 		switch i := v.FindNode(name); {
 		case v.FindParked(name) != nil:
 		case i < 0:
-			v.RefuseUnknownNode(ps, name)
+			advice.RefuseUnknownNode(ps, v, name)
 		case !view.IsActive(&v.Nodes[i]):
 			ps.Add(problem.CodeBadOption, name, howto.Step("Start this node separately first", howto.Tool("start", name)),
 				"cannot be started in the same command as the parked node %s", parked[0].Name)
@@ -109,14 +110,14 @@ func checkOthersRun(ps *problem.Problems, v *view.View, s ServiceSpec, parked []
 func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 	if !n.IsRead() {
 		p := problem.OfNode(n.Name, n.Err)
-		p.SetRemedy(v.HowToReach(n,
+		p.SetRemedy(advice.HowToReach(v, n,
 			howto.Join(howto.Step("Power on the node"), howToEditRecord("If its address has changed, correct it in the %s section"))))
 		*ps = append(*ps, p)
 		return false
 	}
 
 	machine.CheckMachine(ps, n.Facts, n.Name)
-	view.CheckIdle(ps, n.Facts, n.Name)
+	advice.CheckIdle(ps, n.Facts, n.Name)
 	switch other := v.ByID(n.Conf.ID); {
 	case !n.Facts.Conf.IsOfCluster():
 		ps.Add(problem.CodeReinstalled, n.Name,

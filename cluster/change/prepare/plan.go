@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -56,7 +56,7 @@ func (ms Machines) plan() (*Preparation, error) {
 	p.addStep("open", ms, (*bareMachine).openPorts)
 	for _, m := range ms.all {
 		if name := m.facts.Node; slices.Contains(p.plan.ChangedNodes(), name) {
-			view.CheckIdle(&p.notes, m.facts, name)
+			advice.CheckIdle(&p.notes, m.facts, name)
 			p.nodes[name] = m.node
 			p.plan.Nodes = append(p.plan.Nodes, node.PlanNode{
 				Name: name, Addresses: []string{cmp.Or(m.node.Address(), name)}, IsArbiter: m.isArbiter,

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/planner"
@@ -89,14 +90,14 @@ func (r request) answer(ctx context.Context) Answer {
 		found := append(machine.CheckDelivery(r.v, p), splitbrain.CheckPlan(ctx, r.v, p, r.nodes)...)
 		for _, f := range r.v.ReachedFacts() {
 			if slices.Contains(p.NodeNames(), f.Node) { // the executor locks them all
-				view.CheckIdle(&found, f, f.Node)
+				advice.CheckIdle(&found, f, f.Node)
 			}
 		}
 		err = found.Err()
 	}
 	waits := r.hasFlag("--wait") && len(view.Partitions(r.v)) > 0
 	isIdle := err == nil && len(p.Steps) == 0 && !waits
-	return Answer{Obstacles: r.v.RootCauses(problem.ProblemsOf(err)).Errors(), IsIdle: isIdle, Plan: p}
+	return Answer{Obstacles: advice.RootCauses(r.v, problem.ProblemsOf(err)).Errors(), IsIdle: isIdle, Plan: p}
 }
 
 func (r request) repairsDevice() bool {
@@ -118,13 +119,13 @@ func (r request) clusterObstacles() problem.Problems {
 	if r.repairsDevice() {
 		for i := range r.v.Nodes {
 			if n := &r.v.Nodes[i]; n.Conf != nil && n.IsRead() {
-				view.CheckUsable(n, &ps)
+				advice.CheckUsable(n, &ps)
 			}
 		}
 	} else {
 		planner.CheckReadyForChange(r.v, &ps, false)
 	}
-	return r.v.RootCauses(ps).Errors()
+	return advice.RootCauses(r.v, ps).Errors()
 }
 
 // plan returns the plan of a command that repairs a cluster. It returns neither a plan nor an error for other commands, and

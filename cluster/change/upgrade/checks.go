@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
@@ -14,7 +15,7 @@ import (
 // checkHealth refuses a cluster that does not pass the test which each node must pass after its
 // turn. A node that is down is only a warning if the admin has named the others.
 func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
-	if !view.CheckOnePartition(v, ps, view.Partitions(v)) {
+	if !advice.CheckOnePartition(v, ps, view.Partitions(v)) {
 		return
 	}
 	members := v.RunningMembers(nil)
@@ -109,7 +110,7 @@ func checkUpdates(ps *problem.Problems, v *view.View, n *view.Node, s Survey) {
 
 func checkCorosync(ps *problem.Problems, v *view.View, n *view.Node, version string) {
 	major, minor := numbersOf(version)
-	refused, remedy := v.RefusedByNextCorosync(v.EffectiveConfig())
+	refused, remedy := advice.RefusedByNextCorosync(v, v.EffectiveConfig())
 	switch installed := n.Facts.Corosync; {
 	case major != installed.Major:
 		ps.Add(problem.CodeVersion, n.Name, howToChangeMajor(major),

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node/op"
@@ -25,7 +26,7 @@ type Order struct {
 // must shut the cluster down all the same.
 func CheckLast(ps *problem.Problems, s planner.ServiceSpec, v *view.View) {
 	if s.Within == 0 && s.Last != "" && v.FindNode(s.Last) < 0 {
-		v.RefuseUnknownNode(ps, s.Last)
+		advice.RefuseUnknownNode(ps, v, s.Last)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/change/planner"
@@ -78,7 +79,7 @@ func Choose(s Spec, v *view.View, verb string) ([]*view.Node, error) {
 	chosen := planner.ChooseNodes(planner.ServiceSpec{Nodes: s.Nodes, All: s.All}, &ps, v, verb)
 	for _, n := range chosen {
 		if n.Facts != nil {
-			view.CheckUsable(n, &ps)
+			advice.CheckUsable(n, &ps)
 		}
 	}
 	return pacemaker.InRollingOrder(v, chosen, func(n *view.Node) bool { return n.Local }), ps.Err()
@@ -156,7 +157,7 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		plan.Notes = ps
 		return plan, ps.Err()
 	}
-	if view.CheckAnswered(&ps, v) {
+	if advice.CheckAnswered(&ps, v) {
 		checkHealth(&ps, v, due)
 	}
 	if ps.Err() != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/finding"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/rehearsal"
@@ -403,7 +404,7 @@ func (d *diagnosis) fixBySync(c *RootCause, n *view.Node) {
 	}
 	if source := d.v.SyncSource(); source != nil && f.from == "" {
 		if !d.hasFilesOfMost(source) { // only the admin can say which files are right
-			c.Remedy = d.v.HowToSync("files")
+			c.Remedy = advice.HowToSync(d.v, "files")
 			return
 		}
 		f.from = source.Name

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -19,7 +20,7 @@ import (
 // findBadFiles finds faults in corosync.conf: those for which corosync refuses the file,
 // and those that cost quorum.
 func (d *diagnosis) findBadFiles() {
-	files := d.v.NewFileChecker()
+	files := advice.NewFileChecker(d.v)
 	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		c := n.Facts.Conf
 		switch files.Verdict(n.Facts) {
@@ -76,7 +77,7 @@ func (d *diagnosis) findHarmfulSettings() {
 			addEvidence(quotedLine(node.ConfFile{File: d.v.Conf, Bytes: d.v.Conf.Bytes()}, f)).
 			explaining(problem.CodeExpected, problem.CodeNotQuorate)
 		c.command = unsetCommand(d.v.Conf, f)
-		if missing := (problem.Problems{}); !d.v.CheckProvider(&missing) && f.Code == corosyncconf.CodeNoQuorum {
+		if missing := (problem.Problems{}); !advice.CheckProvider(&missing, d.v) && f.Code == corosyncconf.CodeNoQuorum {
 			c.Remedy = missing[0].Remedy
 		}
 		c.leadToCommand(leadToUnset)
@@ -171,7 +172,7 @@ func unsetCommand(file *corosyncconf.File, f corosyncconf.Finding) howto.Command
 
 // findOutdatedApart finds nodes that have missed a change, and run on their own.
 func (d *diagnosis) findOutdatedApart() {
-	remedy := d.v.HowToRejoin()
+	remedy := advice.HowToRejoin(d.v)
 	for _, n := range slices.DeleteFunc(view.OutdatedApart(d.parts), d.isLockedOut) {
 		d.add(rankVersion, problem.CodeBehind, n, remedy,
 			"the node missed a configuration change and is running config_version %d in a separate partition", n.Facts.SeenState().Version).
@@ -181,7 +182,7 @@ func (d *diagnosis) findOutdatedApart() {
 
 // findOtherVersions finds nodes whose file is older or newer than the cluster's.
 func (d *diagnosis) findOtherVersions() {
-	files := d.v.NewFileChecker()
+	files := advice.NewFileChecker(d.v)
 	var pending []string
 	runs := d.status.Cluster.ConfigVersion
 	current := max(runs, d.v.Conf.ConfigVersion())
@@ -203,7 +204,7 @@ func (d *diagnosis) findOtherVersions() {
 		ended := lastLogLines(s, "different than my config version")
 		sync := func(cause *RootCause) {
 			if d.fixBySync(cause, n); len(d.parts) == 0 {
-				cause.Remedy = d.v.WhoseFile()
+				cause.Remedy = advice.WhoseFile(d.v)
 				cause.Nodes = nil // corosync runs nowhere because it is undecided which file is right, so the cause is the cluster's
 				cause.explaining(problem.CodeNotQuorate, problem.CodeInactive, problem.CodeConfigDrift)
 			} else if !d.v.IsQuorate() && cause.Code != problem.CodeAhead && len(d.overwritten) == 0 {
@@ -337,7 +338,7 @@ func (d *diagnosis) findCsync2Drift() {
 	if slices.ContainsFunc(d.v.ReachedFacts(), func(f *node.Facts) bool { return f.UID != 0 }) {
 		return // findLoginFaults reports why files cannot be read
 	}
-	for _, p := range d.v.CompareCsync2() {
+	for _, p := range advice.CompareCsync2(d.v) {
 		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/prepare"
@@ -165,7 +166,7 @@ func planKeyMode(names []string, v *view.View) (*node.Plan, error) {
 	var hashes []string
 	for _, name := range names {
 		n := v.Node(name)
-		if !view.CheckUsable(n, &ps) {
+		if !advice.CheckUsable(n, &ps) {
 			continue
 		}
 		hash := n.Facts.Key.Hash
@@ -227,7 +228,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 			continue
 		}
 		n := &v.Nodes[i]
-		view.CheckUsable(n, &ps)
+		advice.CheckUsable(n, &ps)
 		mended.Nodes = append(mended.Nodes, view.Node{Name: n.Name, Conf: &c, Facts: n.Facts})
 		names, members = append(names, n.Name), append(members, node.Member{Name: n.Name, ID: c.ID})
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
@@ -43,7 +44,7 @@ func (d *diagnosis) findHalfRestarted() {
 func (d *diagnosis) howToEndRestarts(u view.Unloaded) howto.Remedy {
 	hasWork := func(name string) bool { return pacemaker.MayRunResources(d.v.Node(name)) }
 	_, stopErr := planner.Stop(planner.ServiceSpec{Nodes: u.Nodes}, d.v)
-	change, decision := u.Changes[0], u.AsProblem(d.v, "").Remedy
+	change, decision := u.Changes[0], advice.AsProblem(u, d.v, "").Remedy
 	isOneSetting := len(u.Changes) == 1 && change.Kind == corosyncconf.Changed && change.Effect == corosyncconf.FullRestart
 
 	switch {
@@ -98,7 +99,7 @@ func cutsNodesOff(c corosyncconf.Change) bool {
 
 // addSplittingEdit adds the cause that some nodes do not run the cluster's file, while others do.
 func (d *diagnosis) addSplittingEdit(u view.Unloaded, others []string) {
-	remedy, code := u.AsProblem(d.v, "").Remedy, problem.CodeConfigPending
+	remedy, code := advice.AsProblem(u, d.v, "").Remedy, problem.CodeConfigPending
 	first := d.v.Node(u.Nodes[0])
 	if !d.v.HasClusterFile(first.Facts) { // the edit is in the files of these nodes only
 		code = problem.CodeConfigDrift

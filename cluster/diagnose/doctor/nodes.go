@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/model/machine"
@@ -133,7 +134,7 @@ func (d *diagnosis) findMissedRemoval(n *view.Node) bool {
 		return false
 	}
 
-	remedy := d.v.WhoseFile()
+	remedy := advice.WhoseFile(d.v)
 	if running := view.NamesOf(d.v.NodesIn(view.Member, view.Apart)); len(running) > 0 {
 		remedy = howto.Join(
 			howto.Step("Stop "+problem.NamesOrCount(running)+" so that corosync.conf can be updated, and then run doctor again",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -14,7 +15,7 @@ import (
 func (d *diagnosis) findNodesWithOldKey() {
 	for _, n := range d.v.LockedOut() {
 		remedy := howto.Step("Bring the node back with the current corosync.conf and authkey")
-		c := d.add(rankVersion, problem.CodeBehind, n, remedy, "%s", d.v.LockedOutProblem(n).Message).
+		c := d.add(rankVersion, problem.CodeBehind, n, remedy, "%s", advice.LockedOutProblem(d.v, n).Message).
 			explaining(notThere...).explaining(problem.CodeBehind, problem.CodeDeviceSilent)
 		c.Hides = true // status says the same
 		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: []string{n.Name}})

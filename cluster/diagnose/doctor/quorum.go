@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -196,7 +197,7 @@ func (d *diagnosis) howToForceQuorum(q quorum.Status) howto.Remedy {
 // findExpectedVotes finds expected votes at run time that differ from the file's. corosync
 // never expects fewer votes than are present.
 func (d *diagnosis) findExpectedVotes(q quorum.Status) {
-	if _, isAtRisk := d.v.ReloadRisk(); isAtRisk { // status has the warning
+	if _, isAtRisk := advice.ReloadRisk(d.v); isAtRisk { // status has the warning
 		return
 	}
 	if d.status.Problems.HasCode(problem.CodeConfigPending, "") { // loading the file resets them
@@ -257,12 +258,12 @@ func (d *diagnosis) addWhereCut(c *RootCause) {
 	if d.v.QuorumState() == view.SplitBrain {
 		c.Remedy = howto.Join(howto.Step("End the split brain first"), c.Remedy)
 	}
-	c.Remedy = d.v.WithStopOfDiverged(c.Remedy)
+	c.Remedy = advice.WithStopOfDiverged(d.v, c.Remedy)
 }
 
 // findAheadApart finds a partition that must stop before the cause of the split is repaired.
 func (d *diagnosis) findAheadApart() {
-	if remedy := d.v.HowToStopAhead(); remedy != howto.None && d.v.HowToRejoin() == howto.None {
+	if remedy := advice.HowToStopAhead(d.v); remedy != howto.None && advice.HowToRejoin(d.v) == howto.None {
 		d.add(rankAhead, problem.CodeVersionDrift, nil, remedy, "a partition without quorum is running a higher config_version than the cluster")
 	}
 }

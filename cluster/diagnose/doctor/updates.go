@@ -3,6 +3,7 @@ package doctor
 import (
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -40,7 +41,7 @@ func (d *diagnosis) howToExempt(updater string) howto.Remedy {
 }
 
 func (d *diagnosis) findRefusedByNextCorosync() {
-	if refused, remedy := d.v.RefusedByNextCorosync(d.conf); refused != "" {
+	if refused, remedy := advice.RefusedByNextCorosync(d.v, d.conf); refused != "" {
 		d.add(rankRisk, problem.CodeNextCorosync, nil, remedy,
 			"corosync releases after 3.1 do not support %s, so an upgraded node would be unable to join the cluster", refused).asWarning()
 	}

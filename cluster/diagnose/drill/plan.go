@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/model/view"
@@ -103,7 +104,7 @@ func checkCluster(v *view.View) (ps problem.Problems) {
 		return ps
 	}
 	for i := range v.Nodes {
-		view.CheckUsable(&v.Nodes[i], &ps)
+		advice.CheckUsable(&v.Nodes[i], &ps)
 	}
 	switch {
 	case len(v.Names()) < 2:

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -156,7 +157,7 @@ func (c *cluster) resolve(v *view.View, asked []string) ([]string, error) {
 	names := v.Named(asked)
 	for i, name := range names {
 		if names[i] = cmp.Or(c.names[name], name); !slices.Contains(known, names[i]) && !slices.Contains(c.nodes, name) {
-			v.RefuseUnknownNode(&ps, name)
+			advice.RefuseUnknownNode(&ps, v, name)
 		}
 	}
 	return names, ps.Err()

@@ -20,11 +20,11 @@ var update = flag.Bool("update", false, "write words_clusterctl.txt again")
 var quotedPackages = []string{
 	"cluster", "cluster/node", "cluster/operation", "cluster/problem",
 	"cluster/access/connect",
-	"cluster/assess/status", "cluster/assess/verdict", "cluster/assess/whatif",
+	"cluster/assess/preflight", "cluster/assess/status", "cluster/assess/verdict", "cluster/assess/whatif",
 	"cluster/change/planner",
 	"cluster/diagnose/doctor", "cluster/diagnose/events", "cluster/diagnose/logfile",
 	"cluster/diagnose/report",
-	"cluster/model/bootnet", "cluster/model/machine", "cluster/model/view",
+	"cluster/advice", "cluster/model/bootnet", "cluster/model/machine", "cluster/model/view",
 	"cluster/workload/ceph", "cluster/workload/companion", "cluster/workload/pacemaker",
 	"cluster/workload/pacemaker/failover", "cluster/workload/pacemaker/fencing", "cluster/workload/pve",
 	"cluster/workload/pve/guest", "cluster/workload/pve/ha", "cluster/workload/pve/harm",

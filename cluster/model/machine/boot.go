@@ -162,8 +162,8 @@ func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []se
 	return refused
 }
 
-// warnOfUnsavedAddresses notes in a plan which of its new ring addresses will be gone after the next boot.
-func warnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.Node, nodes map[string]node.Node) {
+// WarnOfUnsavedAddresses notes in a plan which of its new ring addresses will be gone after the next boot.
+func WarnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.Node, nodes map[string]node.Node) {
 	if !slices.ContainsFunc(machines, func(n view.Node) bool { return n.Facts.HasNetworkManager }) {
 		return
 	}

@@ -32,7 +32,7 @@ func CheckMachine(ps *problem.Problems, f *node.Facts, name string) {
 	}
 	CheckCorosync(ps, f, name)
 	if f.IsUnmanaged {
-		*ps = append(*ps, view.Unmanaged(&view.Node{Name: name, Facts: f, Reach: node.PlanNode{Addresses: []string{name}}}))
+		*ps = append(*ps, Unmanaged(&view.Node{Name: name, Facts: f, Reach: node.PlanNode{Addresses: []string{name}}}))
 	}
 	CheckRoom(ps, f, name, MinFree)
 }

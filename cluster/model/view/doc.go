@@ -1,3 +1,3 @@
-// Package view is a cluster as it was found: its nodes, partitions and votes, the verdict on each
-// node's corosync.conf and key, and the preconditions that follow from these. It asks no node.
+// Package view is a cluster as it was found: its nodes, partitions and votes, and the verdict on each node's corosync.conf
+// and key. It asks no node, and leaves refusals and remedies to package advice.
 package view

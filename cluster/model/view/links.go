@@ -88,8 +88,8 @@ func isLinkAddress(text string, n corosyncconf.Node, members []*node.Facts) bool
 	return false
 }
 
-// nodesWithAddress returns the indexes of the listed nodes that have a link address. A valid nodelist has at most one.
-func (v *View) nodesWithAddress(address string) []int {
+// NodesWithAddress returns the indexes of the listed nodes that have a link address. A valid nodelist has at most one.
+func (v *View) NodesWithAddress(address string) []int {
 	var found []int
 	members := v.ReachedFacts()
 	for i, n := range v.Nodes {

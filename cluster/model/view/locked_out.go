@@ -5,8 +5,6 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
-	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -65,24 +63,6 @@ func (v *View) AsIfLetIn() *View {
 		forecastUnit(f, op.StopUnit("pacemaker"))
 	}
 	return after
-}
-
-// LockedOutProblem describes a node of LockedOut.
-func (v *View) LockedOutProblem(n *Node) problem.Problem {
-	return problem.New(problem.Error, problem.CodeBehind, n.Name, HowToLetIn(n.Name),
-		"the node missed a configuration change and is locked out: it has the old authkey and corosync.conf version %d, "+
-			"but the cluster is at version %d", n.Facts.Conf.File.ConfigVersion(), v.Conf.ConfigVersion())
-}
-
-// HowToLetIn returns the remedy for nodes of LockedOut.
-func HowToLetIn(names ...string) howto.Remedy {
-	return howto.Step("Bring "+problem.NamesOrCount(names)+" back with the current corosync.conf and authkey",
-		howto.Tool(slices.Concat([]string{"start"}, names)...))
-}
-
-// HowToLetInLater returns the remedy for a node that is locked out and cannot be reached.
-func HowToLetInLater(name string) howto.Remedy {
-	return howto.If("When the node is reachable again, bring it back with the current corosync.conf and authkey", howto.Tool("start", name))
 }
 
 // MissedRollback returns the id of an operation that the cluster has rolled back, but that is still open on a node of

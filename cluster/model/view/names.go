@@ -25,7 +25,7 @@ func (v *View) FindNode(name string) int {
 		return i
 	}
 
-	found := v.nodesWithAddress(name)
+	found := v.NodesWithAddress(name)
 	if len(found) == 0 {
 		found = v.namelessNodesCalled(name)
 	}
@@ -78,15 +78,15 @@ func (v *View) ServiceName(n *Node) string {
 	if n.Conf.Name != "" {
 		return n.Conf.Name
 	}
-	name := cmp.Or(v.PacemakerName(n.Conf.ID), nameInFile(*n.Conf))
+	name := cmp.Or(v.PacemakerName(n.Conf.ID), NameInFile(*n.Conf))
 	if name == "" && n.IsRead() {
 		return n.Facts.Hostname
 	}
 	return name
 }
 
-// nameInFile returns the name that Pacemaker takes from an entry, or "" if it uses the host name (pcmk__corosync_name).
-func nameInFile(entry corosyncconf.Node) string {
+// NameInFile returns the name that Pacemaker takes from an entry, or "" if it uses the host name (pcmk__corosync_name).
+func NameInFile(entry corosyncconf.Node) string {
 	if entry.Name == "" && !IsIP(entry.Addrs[0]) {
 		return entry.Addrs[0]
 	}
@@ -142,7 +142,7 @@ func (v *View) ListedEntry(f *node.Facts) *corosyncconf.Node {
 			if n.Name != "" {
 				return false
 			}
-			name := cmp.Or(v.PacemakerName(n.ID), nameInFile(n))
+			name := cmp.Or(v.PacemakerName(n.ID), NameInFile(n))
 			return name != "" && node.SameHost(f.Hostname, name)
 		},
 	} {

@@ -78,7 +78,7 @@ func (v *View) WriteNodeIDs(f *corosyncconf.File) error {
 
 		ring, _ := section.Get("ring0_addr")
 		i := slices.IndexFunc(v.Nodes, func(n Node) bool { return n.Conf != nil && n.Conf.Addrs[0] == ring })
-		if i < 0 || v.Nodes[i].Conf.ID == 0 || v.wouldRename(*v.Nodes[i].Conf) {
+		if i < 0 || v.Nodes[i].Conf.ID == 0 || v.WouldRename(*v.Nodes[i].Conf) {
 			continue
 		}
 		if err := section.Set("nodeid", strconv.FormatUint(uint64(v.Nodes[i].Conf.ID), 10)); err != nil {
@@ -88,15 +88,15 @@ func (v *View) WriteNodeIDs(f *corosyncconf.File) error {
 	return nil
 }
 
-// wouldRename reports whether a nodeid would change Pacemaker's name for a node. Before corosync 3.1.5, Pacemaker does not
+// WouldRename reports whether a nodeid would change Pacemaker's name for a node. Before corosync 3.1.5, Pacemaker does not
 // find an entry without one, and uses the host name instead.
-func (v *View) wouldRename(entry corosyncconf.Node) bool {
-	now, then := v.nameWithoutID(entry.ID), nameInFile(entry)
+func (v *View) WouldRename(entry corosyncconf.Node) bool {
+	now, then := v.NameWithoutID(entry.ID), NameInFile(entry)
 	return now != "" && then != "" && now != then
 }
 
-// nameWithoutID returns Pacemaker's name for a node that has no nodeid, even if Pacemaker is stopped, or "".
-func (v *View) nameWithoutID(id node.ID) string {
+// NameWithoutID returns Pacemaker's name for a node that has no nodeid, even if Pacemaker is stopped, or "".
+func (v *View) NameWithoutID(id node.ID) string {
 	name := v.PacemakerName(id)
 	if n := v.ByID(id); name == "" && n != nil && n.IsRead() && n.Facts.CIB && !PublishesDerivedIDs(n.Facts) {
 		return n.Facts.Hostname

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -63,20 +62,6 @@ func (v *View) HasOwnHostname(n *Node) bool {
 	return !node.SameLabel(own, "localhost") && !slices.ContainsFunc(v.Nodes, func(other Node) bool {
 		return other.Name != n.Name && (node.SameLabel(other.Name, own) || other.Facts != nil && node.SameLabel(other.Facts.Hostname, own))
 	})
-}
-
-// RefuseUnknownNode reports that the cluster has no node of that name.
-func (v *View) RefuseUnknownNode(ps *problem.Problems, name string) {
-	if v.FindParked(name) != nil {
-		RefuseParked(ps, name)
-		return
-	}
-	if len(v.nodesWithAddress(name)) > 1 {
-		ps.Add(problem.CodeNoSuchNode, name, howto.Step("Specify the node by name or id"), "more than one node has this link address")
-		return
-	}
-	ps.Add(problem.CodeNoSuchNode, name, howto.Say("Check the node name. The cluster consists of "+problem.AndList(v.Names())+"."),
-		"no such node")
 }
 
 // NamesOf returns the names of nodes.

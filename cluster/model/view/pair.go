@@ -4,9 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 )
 
 // Pair is a cluster of two nodes, in which nothing but their own votes decides on quorum. Both are members.
@@ -51,15 +49,15 @@ func (v *View) findInEqualPair(matches func(n *Node, runningVotes int) bool) *No
 	}
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if votes, isKnown := runningVotes(n); isKnown && matches(n, votes) {
+		if votes, isKnown := RunningVotes(n); isKnown && matches(n, votes) {
 			return n
 		}
 	}
 	return nil
 }
 
-// runningVotes returns the votes that a listed node reports for itself, if it runs its corosync.conf.
-func runningVotes(n *Node) (votes int, isKnown bool) {
+// RunningVotes returns the votes that a listed node reports for itself, if it runs its corosync.conf.
+func RunningVotes(n *Node) (votes int, isKnown bool) {
 	if n.Conf == nil || n.Facts == nil || n.Facts.Runtime == nil || !runsOwnFile(n.Facts) {
 		return 0, false
 	}
@@ -105,18 +103,6 @@ func (p Pair) IsEqualWith(f *corosyncconf.File) bool {
 // NeedsAny reports whether quorum needs one of the nodes.
 func (p Pair) NeedsAny(nodes []*Node) bool {
 	return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Conf.Votes == p.EqualVotes() })
-}
-
-// FindSpareVotes reports the nodes that run with other votes than their corosync.conf gives them. A rollback leaves a spare
-// vote with a node that is alone.
-func (p Pair) FindSpareVotes(ps *problem.Problems, severity problem.Severity) {
-	for _, n := range p {
-		if votes, isKnown := runningVotes(n); isKnown && votes != n.Conf.Votes {
-			remedy := howto.Step("Reload corosync.conf to restore the configured votes", CommandOnNode(n, "corosync-cfgtool -R"))
-			*ps = append(*ps, problem.New(severity, problem.CodeExpected, n.Name, remedy,
-				"the node currently has %s, but corosync.conf specifies %d", problem.CountOf(votes, "vote"), n.Conf.Votes))
-		}
-	}
 }
 
 func runsOwnFile(f *node.Facts) bool {

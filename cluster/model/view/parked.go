@@ -8,9 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
-	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -198,11 +196,4 @@ func (v *View) ParkedNodes(names []string) []*Node {
 		}
 	}
 	return found
-}
-
-// RefuseParked reports that a command is not for a parked node.
-func RefuseParked(ps *problem.Problems, name string) {
-	remedy := howto.Join(howto.If("If the node is needed again, return it to service first", howto.Tool("start", name)),
-		howto.Or("Alternatively, remove it permanently", howto.Tool("delnode", name)))
-	ps.Add(problem.CodeParked, name, remedy, "the node is parked")
 }

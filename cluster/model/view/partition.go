@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
 )
@@ -172,115 +170,6 @@ func OutdatedApart(parts []*Partition) []*Node {
 		}
 	}
 	return nodes
-}
-
-// HowToRejoin returns the remedy for the nodes of OutdatedApart, or "" if there are none.
-func (v *View) HowToRejoin() howto.Remedy {
-	parts := Partitions(v)
-	names := NamesOf(OutdatedApart(parts))
-	if len(names) == 0 {
-		return howto.None
-	}
-
-	if lockedOut := NamesOf(v.LockedOut()); len(lists.Without(names, lockedOut)) == 0 && v.SyncSource() == nil {
-		return HowToLetIn(lockedOut...)
-	}
-
-	sync := howto.Tool("conf", "sync")
-	hasOtherFile := func(n *Node) bool { return FileID(n.Facts) != FileID(parts[0].Seen[0].Facts) }
-	if !slices.ContainsFunc(OutdatedApart(parts), hasOtherFile) { // they have only missed the reload
-		sync = howto.NoCommand
-	}
-	stop := howto.Step("Stop corosync on "+problem.AndList(names), howto.Tool(append([]string{"stop"}, names...)...))
-	switch {
-	case v.SyncSource() != nil: // the members need a reload, which has obstacles of its own
-		return howto.Join(stop, howto.Step("The members disagree on the configuration too. To see how to continue, run", howto.Tool("doctor")))
-	case len(v.NodesIn(Unreadable)) > 0: // a start beside them may be refused
-		return howto.Join(stop, askDoctorAgain())
-	}
-	return howto.Join(
-		howto.Step("Stop corosync on "+problem.AndList(names)+", update its configuration, and start it again",
-			howto.Tool(append([]string{"stop"}, names...)...),
-			sync,
-			howto.Tool(append([]string{"start"}, names...)...)),
-		howto.If("If the cluster is still split, check the network between the partitions"))
-}
-
-// HowToEndSplit returns the remedy for a command that a split cluster refuses.
-func (v *View) HowToEndSplit() howto.Remedy {
-	if added, _ := v.HalfAdded(); len(added) > 0 {
-		return howto.Step("Finish the addition of "+problem.AndList(NamesOf(added))+" first. To see how, run", howto.Tool("doctor"))
-	}
-	if remedy := v.HowToRejoin(); remedy != howto.None {
-		return remedy
-	}
-	return v.WithStopOfDiverged(howto.Join(howto.Step("Fix the network between the partitions first"),
-		howto.Step("To see which nodes are in each partition, run", howto.Tool("status"))))
-}
-
-// WithStopOfDiverged adds to the repair of a split what to do if the partitions run different configurations.
-// They may be unable to merge even over a sound network.
-func (v *View) WithStopOfDiverged(repair howto.Remedy) howto.Remedy {
-	staying, diverged := v.findDiverged()
-	if len(diverged) == 0 {
-		return repair
-	}
-	stop := fmt.Sprintf("If the network is working, stop corosync on %s, where the configuration differs from that of %s",
-		problem.NamesOrCount(NamesOf(diverged)), staying.Seen[0].Name)
-	return cmp.Or(v.HowToStopAhead(), howto.Join(repair, howto.OrIf(stop, v.stopCommands(diverged)...), askDoctorAgain()))
-}
-
-// HowToStopAhead returns what must come before any repair of a split, or howto.None. A corosync that has been alone since
-// its start exits when it meets a higher config_version, even if it has quorum.
-func (v *View) HowToStopAhead() howto.Remedy {
-	staying, diverged := v.findDiverged()
-	isAhead := func(n *Node) bool { return runningVersion(n) > runningVersion(staying.Seen[0]) }
-	if !slices.ContainsFunc(diverged, isAhead) || !staying.IsQuorate() || len(staying.IDs) > 1 {
-		return howto.None
-	}
-	stop := fmt.Sprintf("Stop corosync on %s before you fix the network, or its higher config_version may make corosync exit on %s",
-		problem.NamesOrCount(NamesOf(diverged)), staying.Seen[0].Name)
-	return howto.Join(howto.Step(stop, v.stopCommands(diverged)...), askDoctorAgain())
-}
-
-// findDiverged returns the partition with quorum, or else the newest, and the nodes outside it that have another configuration.
-func (v *View) findDiverged() (staying *Partition, diverged []*Node) {
-	parts := Partitions(v)
-	if len(parts) < 2 || v.QuorumState() == SplitBrain {
-		return nil, nil
-	}
-
-	staying = parts[0]
-	if !staying.IsQuorate() {
-		staying = slices.MaxFunc(parts, func(a, b *Partition) int { return cmp.Compare(runningVersion(a.Seen[0]), runningVersion(b.Seen[0])) })
-	}
-	member := staying.Seen[0]
-	return staying, lists.Filter(v.NodesIn(Member, Apart), func(n *Node) bool {
-		return n.IsRead() && !staying.Has(n) && (FileID(n.Facts) != FileID(member.Facts) || runningVersion(n) != runningVersion(member))
-	})
-}
-
-func runningVersion(n *Node) uint64 { return n.Facts.SeenState().Version }
-
-// stopCommands returns the commands that stop corosync on nodes. An interrupted operation makes clusterctl refuse, and a split
-// may keep that operation from ending. systemctl checks nothing, so it is offered only for nodes without a workload.
-func (v *View) stopCommands(nodes []*Node) []howto.Command {
-	isBusy := func(n *Node) bool {
-		return n.Facts.Holder != nil || n.Facts.Units["pacemaker"].Running() || n.Facts.Units["dlm"].Running()
-	}
-	if len(v.Operations()) == 0 || v.IsPVE() || slices.ContainsFunc(nodes, isBusy) {
-		return []howto.Command{howto.Tool(append([]string{"stop"}, NamesOf(nodes)...)...)}
-	}
-
-	var commands []howto.Command
-	for _, n := range nodes {
-		commands = append(commands, CommandOnNode(n, "systemctl stop corosync"))
-	}
-	return commands
-}
-
-func askDoctorAgain() howto.Remedy {
-	return howto.Step("Then, to see how to continue, run", howto.Tool("doctor"))
 }
 
 // HasMet reports whether a node id has been a member at any time since corosync started on a machine. corosync must be running.

@@ -143,3 +143,11 @@ func ThenCommit(reached string, steps ...node.Step) []node.Step {
 	}
 	return steps
 }
+
+// HowItStopped says why an operation with this plan is open although no command works on it. The plan may be nil.
+func HowItStopped(p *node.Plan) string {
+	if p != nil && p.Pauses {
+		return "has stopped" // it may have paused by itself
+	}
+	return "was interrupted"
+}

@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 )
 
 // HasSettledNodelist reports whether the nodelist is known to be current: the only quorate partition runs it, and no
@@ -53,22 +51,4 @@ func (v *View) mayGainOwnQuorum(f *node.Facts) bool {
 		return 2*votes >= old.ExpectedVotes()
 	}
 	return 2*votes > old.ExpectedVotes()
-}
-
-// NotListed is the warning for a machine that was read and is not in the nodelist. Whoever removed it meant to,
-// so the remedy completes the removal.
-func (v *View) NotListed(n *Node) problem.Problem {
-	remedy := howto.Step("To manage the cluster, connect to one of its members")
-	switch {
-	case v.HasLeftCleanly(n.Facts):
-	case n.Facts.PVE != nil:
-		remedy = howto.Step("To see how to complete the node's removal, run", howto.Tool("doctor"))
-	case v.HasSettledNodelist() || len(Partitions(v)) > 1:
-		remedy = howto.If("If the node was removed from the cluster, keep it from running its old configuration",
-			CommandOnNode(n, "systemctl disable --now corosync"))
-	default:
-		remedy = howto.Step("Fix the cluster's other problems first. Until then, its nodelist may be outdated")
-	}
-	return problem.New(problem.Warning, problem.CodeEditedConfig, n.Name, remedy,
-		"the machine is reachable, but is not in the cluster's nodelist")
 }

@@ -1,12 +1,9 @@
 package view
 
 import (
-	"fmt"
 	"net/netip"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 )
 
 // A ring address may be a name. corosync resolves it at the start, and again in every
@@ -40,18 +37,6 @@ func (v *View) MovedNames() []MovedName {
 		}
 	}
 	return all
-}
-
-// CheckRingNames refuses a reload while a ring address is a name that no longer resolves to
-// the address in use. corosync would refuse the reload.
-func (v *View) CheckRingNames(ps *problem.Problems) {
-	for _, m := range v.MovedNames() {
-		n := v.ByID(m.Node)
-		ps.Add(problem.CodeNames, n.Name,
-			howto.Step("Replace the name in corosync.conf with the address in use",
-				howto.Tool("link", "set", fmt.Sprint(m.Link), "--address", n.Name+"="+m.Used.String())),
-			"link %d: %s no longer resolves to %s, the address that corosync is using", m.Link, m.Name, m.Used)
-	}
 }
 
 // UsedNames returns all ring addresses of a link that are names, as far as a member shows the address behind them.

@@ -45,21 +45,21 @@ func (n *Node) IsLoggedIn() bool {
 }
 
 // StateOf returns the state of a node. What the node reports about itself counts before what the others report.
-func (v *View) StateOf(n *Node) NodeState { return stateIn(Partitions(v), n) }
+func (v *View) StateOf(n *Node) NodeState { return StateIn(Partitions(v), n) }
 
 // NodesIn returns the nodes of the nodelist that are in one of the states.
 func (v *View) NodesIn(states ...NodeState) []*Node {
 	parts := Partitions(v)
 	var nodes []*Node
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.Conf != nil && slices.Contains(states, stateIn(parts, n)) {
+		if n := &v.Nodes[i]; n.Conf != nil && slices.Contains(states, StateIn(parts, n)) {
 			nodes = append(nodes, n)
 		}
 	}
 	return nodes
 }
 
-func stateIn(parts []*Partition, n *Node) NodeState {
+func StateIn(parts []*Partition, n *Node) NodeState {
 	if isStopped(n) {
 		return Stopped
 	}
@@ -165,4 +165,17 @@ func WhyUnplaced(n *Node) string {
 		return silence.Message
 	}
 	return "corosync does not report a membership"
+}
+
+// UnreadableError is the Err of a Node that accepted the login, but whose facts could not be read at all.
+type UnreadableError struct{ Err error }
+
+func (e UnreadableError) Error() string { return e.Err.Error() }
+func (e UnreadableError) Unwrap() error { return e.Err }
+
+// LacksProvider reports whether corosync on the node reports no quorum because
+// it has no quorum provider.
+func LacksProvider(n *Node) bool {
+	f := n.Facts
+	return f.Runtime != nil && f.Runtime.Err != nil && f.NoAnswer() == nil
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -17,7 +16,7 @@ func (v *View) SyncSource() *Node {
 		return nil
 	}
 	members := Partitions(v)[0].Seen
-	if shareRunningFile(members) && !v.haveDifferentKeys(members) {
+	if ShareRunningFile(members) && !v.HaveDifferentKeys(members) {
 		return nil
 	}
 
@@ -68,59 +67,13 @@ func withCommonestKey(nodes []*Node) []*Node {
 	return slices.MaxFunc(groups, func(a, b []*Node) int { return len(a) - len(b) })
 }
 
-// shareRunningFile reports whether exactly one of the members' files has the config_version that runs.
-func shareRunningFile(members []*Node) bool {
+// ShareRunningFile reports whether exactly one of the members' files has the config_version that runs.
+func ShareRunningFile(members []*Node) bool {
 	running := lists.Filter(WithoutUnversioned(members), func(n *Node) bool { return IsRunningOwnFile(n.Facts) })
 	return len(lists.GroupBy(running, func(n *Node) string { return FileID(n.Facts) })) == 1
 }
 
-func (v *View) haveDifferentKeys(nodes []*Node) bool {
+func (v *View) HaveDifferentKeys(nodes []*Node) bool {
 	read := lists.Filter(nodes, func(n *Node) bool { return n.Facts.Knows(node.PartKey) })
 	return len(lists.GroupBy(read, func(n *Node) string { return n.Facts.Key.Hash })) > 1 && v.NeedsKeyFile(v.Conf)
-}
-
-// SyncCommand returns the form of conf sync that a quorate cluster accepts.
-func (v *View) SyncCommand() howto.Command { return syncFrom(v.SyncSource()) }
-
-func syncFrom(source *Node) howto.Command {
-	if source == nil {
-		return howto.Tool("conf", "sync")
-	}
-	return howto.Tool("conf", "sync", "--from", source.Name)
-}
-
-// HowToSync returns the remedy that gives all nodes of a quorate cluster the same files.
-// what names those that differ, such as "authkey".
-func (v *View) HowToSync(what string) howto.Remedy {
-	members, source := Partitions(v)[0].Seen, v.SyncSource()
-	sentence, keyHolder := "Copy the cluster's "+what+" to all nodes", members[0]
-	if source != nil {
-		sentence = "Copy the files of " + source.Name + " to all nodes, or name another node if it has the correct " + what
-		keyHolder = source
-	}
-
-	// Members run with the right key, whatever their file has. It matters only if the sync has to reload them.
-	reloads := !shareRunningFile(members) || source != nil && !IsRunningOwnFile(source.Facts)
-	toRestart := lists.Filter(v.runningWithOtherKey(keyHolder), func(n *Node) bool { return reloads || !slices.Contains(members, n) })
-	return v.whileStopped(toRestart, howto.Step(sentence, syncFrom(source)))
-}
-
-// runningWithOtherKey returns the nodes that run corosync, and whose key file differs from that of holder.
-func (v *View) runningWithOtherKey(holder *Node) []*Node {
-	return lists.Filter(v.NodesIn(Member, Apart), func(n *Node) bool {
-		return IsActive(n) && n.Facts.Key.Hash != holder.Facts.Key.Hash && v.haveDifferentKeys([]*Node{n, holder})
-	})
-}
-
-// whileStopped puts a remedy between the stop and the start of nodes with a wrong key. In a split brain it does not,
-// because the admin has to choose the side that stops.
-func (v *View) whileStopped(nodes []*Node, remedy howto.Remedy) howto.Remedy {
-	if len(nodes) == 0 || v.QuorumState() == SplitBrain {
-		return remedy
-	}
-	names := NamesOf(nodes)
-	return howto.Join(
-		howto.Step("Stop corosync on the nodes that have the wrong authkey", howto.Tool(append([]string{"stop"}, names...)...)),
-		remedy,
-		howto.Step("Then start corosync again", howto.Tool(append([]string{"start"}, names...)...)))
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -186,7 +187,7 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 		}
 	}
 	if len(up) > 0 {
-		ps.AddHarm(problem.CodeFence, up, "", v.HowToBringBack(up...),
+		ps.AddHarm(problem.CodeFence, up, "", advice.HowToBringBack(v, up...),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, unless Pacemaker there has joined by then "+
 				"(startup-fencing); resources may still be running there",
 			problem.AndList(up))

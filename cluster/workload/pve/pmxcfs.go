@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -58,7 +59,7 @@ func CheckConf(v *view.View, ps *problem.Problems, n *view.Node) bool {
 		return false
 	}
 	if n.Facts.Knows(node.PartPmxcfs) && p.Conf.Hash != node.Hash(v.Conf.Bytes()) {
-		ps.Add(problem.CodeConfigDrift, n.Name, howto.Step("Synchronize the configuration", v.SyncCommand()),
+		ps.Add(problem.CodeConfigDrift, n.Name, howto.Step("Synchronize the configuration", advice.SyncCommand(v)),
 			"%s (version %d) differs from the cluster's configuration (version %d)", node.PVEConfPath, p.Version, v.Conf.ConfigVersion())
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -44,7 +45,7 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 	}
 	for _, name := range stop.To {
 		if s.v.FindNode(name) < 0 {
-			s.v.RefuseUnknownNode(&refusals, name)
+			advice.RefuseUnknownNode(&refusals, s.v, name)
 		}
 	}
 	for _, word := range stop.Shutdown {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -246,7 +247,7 @@ func pveWriter(v *view.View, ps *problem.Problems, write bool) *node.Facts {
 			reads = f
 		}
 	}
-	switch unknown := v.WhyUnknown(); {
+	switch unknown := advice.WhyUnknown(v); {
 	case len(unknown) > 0 && (write || reads == nil):
 		*ps = append(*ps, unknown...)
 	case write:
@@ -379,7 +380,7 @@ func checkMigrationNetwork(v *view.View, ps *problem.Problems, network string) {
 // plan has no steps if nothing needs to change. The error, if any, is Problems.
 func Plan(s Spec, v *view.View) (*node.Plan, Settings, error) {
 	var ps problem.Problems
-	if !v.CheckAsked(&ps) {
+	if !advice.CheckAsked(&ps, v) {
 		return nil, Settings{}, ps
 	}
 	f := pveWriter(v, &ps, true)
@@ -388,7 +389,7 @@ func Plan(s Spec, v *view.View) (*node.Plan, Settings, error) {
 	}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Facts != nil && n.Conf != nil {
-			view.CheckUsable(n, &ps)
+			advice.CheckUsable(n, &ps)
 		}
 	}
 	if network, err := netip.ParsePrefix(s.Network); err == nil {

@@ -1,21 +1,16 @@
-package view
+package advice
 
 import (
 	"slices"
 
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 )
 
-// UnreadableError is the Err of a Node that accepted the login, but whose facts could not be read at all.
-type UnreadableError struct{ Err error }
-
-func (e UnreadableError) Error() string { return e.Err.Error() }
-func (e UnreadableError) Unwrap() error { return e.Err }
-
-// WhyUnknown returns the reasons why the state of a node that is up is not fully known.
-func WhyUnknown(n *Node) problem.Problems {
+// WhyNodeUnknown returns the reasons why the state of a node that is up is not fully known.
+func WhyNodeUnknown(n *view.Node) problem.Problems {
 	if n.IsLoggedIn() && !n.IsRead() {
 		return problem.Problems{problem.OfNode(n.Name, n.Err)}
 	}
@@ -28,27 +23,27 @@ func WhyUnknown(n *Node) problem.Problems {
 }
 
 // WhyUnknown returns the reasons of all nodes.
-func (v *View) WhyUnknown() problem.Problems {
+func WhyUnknown(v *view.View) problem.Problems {
 	var ps problem.Problems
 	for i := range v.Nodes {
-		ps = append(ps, WhyUnknown(&v.Nodes[i])...)
+		ps = append(ps, WhyNodeUnknown(&v.Nodes[i])...)
 	}
-	return v.MergeNotRoot(ps)
+	return MergeNotRoot(v, ps)
 }
 
 // WhyUnread returns the reasons of the nodes on which one part of the facts is unknown.
-func (v *View) WhyUnread(part node.Part) problem.Problems {
+func WhyUnread(v *view.View, part node.Part) problem.Problems {
 	var ps problem.Problems
 	for _, f := range v.ReachedFacts() {
 		if !f.Knows(part) {
 			ps = append(ps, f.Unread()...)
 		}
 	}
-	return v.MergeNotRoot(ps)
+	return MergeNotRoot(v, ps)
 }
 
 // MergeNotRoot reports a login that lacks root on every node as one problem of the cluster.
-func (v *View) MergeNotRoot(ps problem.Problems) problem.Problems {
+func MergeNotRoot(v *view.View, ps problem.Problems) problem.Problems {
 	isNotRoot := func(p problem.Problem) bool { return p.Code == problem.CodeNotRoot }
 	others := lists.Filter(ps, func(p problem.Problem) bool { return !isNotRoot(p) })
 	if count := len(ps) - len(others); count < 2 || count < len(v.ReachedFacts()) {
@@ -63,29 +58,29 @@ func (v *View) MergeNotRoot(ps problem.Problems) problem.Problems {
 
 // CheckAnswered refuses to plan if corosync could not be queried and no node has said who the
 // members are. The result is false in that case, and planning can stop.
-func CheckAnswered(ps *problem.Problems, v *View) bool {
-	isRunningSilently := func(n Node) bool { return n.Conf != nil && n.Facts.NoAnswer() != nil }
-	if !slices.ContainsFunc(v.Nodes, isRunningSilently) || len(Partitions(v)) > 0 {
+func CheckAnswered(ps *problem.Problems, v *view.View) bool {
+	isRunningSilently := func(n view.Node) bool { return n.Conf != nil && n.Facts.NoAnswer() != nil }
+	if !slices.ContainsFunc(v.Nodes, isRunningSilently) || len(view.Partitions(v)) > 0 {
 		return true
 	}
-	*ps = append(*ps, v.WhyUnknown()...)
+	*ps = append(*ps, WhyUnknown(v)...)
 	return false
 }
 
 // RootCauses returns what to report of a refusal. It replaces the findings that may rest on unknown state by the reasons
 // why that is unknown. Findings about the unaffected machines are always kept.
-func (v *View) RootCauses(refusals problem.Problems, unaffected ...string) problem.Problems {
-	if refusals.Err() == nil || len(v.WhyUnknown()) == 0 {
+func RootCauses(v *view.View, refusals problem.Problems, unaffected ...string) problem.Problems {
+	if refusals.Err() == nil || len(WhyUnknown(v)) == 0 {
 		return refusals
 	}
 
 	findings := refusals.Errors()
-	causes := lists.Filter(findings, func(p problem.Problem) bool { return slices.Contains(unaffected, p.Node) || !v.mayFollowFromGap(p) })
+	causes := lists.Filter(findings, func(p problem.Problem) bool { return slices.Contains(unaffected, p.Node) || !mayFollowFromGap(v, p) })
 	if len(causes) == len(findings) {
 		return refusals
 	}
 
-	for _, p := range v.WhyUnknown() {
+	for _, p := range WhyUnknown(v) {
 		isReported := slices.Contains(causes, p) || p.Code.Class() == problem.Unreachable && causes.HasCode(p.Code, p.Node)
 		if !isReported {
 			causes = append(causes, p)
@@ -95,7 +90,7 @@ func (v *View) RootCauses(refusals problem.Problems, unaffected ...string) probl
 }
 
 // mayFollowFromGap reports whether a finding may be the mere result of something that could not be read.
-func (v *View) mayFollowFromGap(p problem.Problem) bool {
+func mayFollowFromGap(v *view.View, p problem.Problem) bool {
 	observed := []problem.Code{
 		problem.CodeNoSuchNode, problem.CodeHeld, problem.CodeUnfinished, problem.CodeOutsideSystemd, problem.CodePartition,
 		problem.CodeSplitBrain, problem.CodeSecondQuorum,
@@ -104,8 +99,8 @@ func (v *View) mayFollowFromGap(p problem.Problem) bool {
 		return false
 	}
 
-	isQuorumUnread := v.QuorumState() == UnknownQuorum && v.HasUnreadableNode()
-	return isQuorumUnread || slices.ContainsFunc(v.Nodes, func(n Node) bool {
+	isQuorumUnread := v.QuorumState() == view.UnknownQuorum && v.HasUnreadableNode()
+	return isQuorumUnread || slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
 		// A hung corosync that the others have dropped is no gap, but a fault that the planners handle.
 		isSilent := n.IsLoggedIn() && !n.IsRead() || n.Facts.NoAnswer() != nil
 		isSilentMember := isSilent && (n.Conf == nil || v.CountsMember(n.Conf.ID))

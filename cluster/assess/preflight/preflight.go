@@ -1,21 +1,22 @@
-package machine
+// Package preflight asks the nodes whether they could carry out a plan.
+package preflight
 
 import (
 	"context"
 	"slices"
 	"sync"
 
+	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
 
-// Preflight refuses a plan that its nodes could not carry out: a file cannot be replaced, a knet plugin is missing, or
+// Check refuses a plan that its nodes could not carry out: a file cannot be replaced, a knet plugin is missing, or
 // corosync or pmxcfs would be stopped and could not start again. It changes nothing. newcomers are the machines
 // that become nodes. v is nil for a new cluster. Warnings become notes of the plan.
-func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*node.Facts, nodes map[string]node.Node) error {
+func Check(ctx context.Context, p *node.Plan, v *view.View, newcomers []*node.Facts, nodes map[string]node.Node) error {
 	machines := reachedMachines(p, v, newcomers)
 	found := make([]problem.Problems, len(machines))
 	var wg sync.WaitGroup
@@ -37,7 +38,7 @@ func Preflight(ctx context.Context, p *node.Plan, v *view.View, newcomers []*nod
 	if ps := slices.Concat(found...); len(ps) > 0 {
 		return ps
 	}
-	warnOfUnsavedAddresses(ctx, p, machines, nodes)
+	machine.WarnOfUnsavedAddresses(ctx, p, machines, nodes)
 	return nil
 }
 
@@ -58,25 +59,4 @@ func reachedMachines(p *node.Plan, v *view.View, newcomers []*node.Facts) []view
 		}
 	}
 	return machines
-}
-
-// PlannedConf returns the last corosync.conf that a plan writes, or nil.
-func PlannedConf(p *node.Plan) *corosyncconf.File {
-	var text []byte
-	for _, s := range p.Steps {
-		for _, o := range s.Do.Ops {
-			if (o.Path == node.ConfPath || o.Path == node.PVEConfPath) && p.Blobs[o.Blob] != nil {
-				text = p.Blobs[o.Blob]
-			}
-		}
-	}
-	if text == nil {
-		return nil
-	}
-
-	f, err := corosyncconf.Parse(node.ConfPath, text)
-	if err != nil {
-		return nil
-	}
-	return f
 }

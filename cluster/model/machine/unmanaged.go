@@ -1,12 +1,13 @@
-package view
+package machine
 
 import (
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
 
 // Unmanaged returns the problem of a node whose corosync systemd has not started, and so cannot stop or restart.
-func Unmanaged(n *Node) problem.Problem {
+func Unmanaged(n *view.Node) problem.Problem {
 	// Unlike a signal, this request is refused while Pacemaker or dlm depends on corosync.
 	const handOver = `pid=$(cat /run/corosync.pid) && corosync-cfgtool -H && tail --pid=$pid -f /dev/null && systemctl start corosync`
 
@@ -14,13 +15,13 @@ func Unmanaged(n *Node) problem.Problem {
 	if isNeededForQuorum(n) {
 		sentence = "Restart corosync under systemd during a maintenance window (the cluster will lose quorum for a few seconds)"
 	}
-	return problem.New(problem.Error, problem.CodeOutsideSystemd, n.Name, howto.Step(sentence, CommandOnNode(n, handOver)),
+	return problem.New(problem.Error, problem.CodeOutsideSystemd, n.Name, howto.Step(sentence, view.CommandOnNode(n, handOver)),
 		"corosync is running outside systemd; it was probably started manually")
 }
 
 // isNeededForQuorum reports whether the partition of a node may lose quorum without it.
-func isNeededForQuorum(n *Node) bool {
-	if n.Conf == nil || !IsActive(n) {
+func isNeededForQuorum(n *view.Node) bool {
+	if n.Conf == nil || !view.IsActive(n) {
 		return false
 	}
 	runtime := n.Facts.Runtime

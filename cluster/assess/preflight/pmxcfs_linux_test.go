@@ -1,4 +1,4 @@
-package machine_test
+package preflight_test
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/assess/preflight"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -60,7 +60,7 @@ func TestPmxcfsIsStoppedOnlyIfItCanStartAgain(t *testing.T) {
 			p := &node.Plan{Steps: []node.Step{{Do: node.ActOn([]string{"n1", "n2"}, tt.op)}}}
 			n := stubbedPVE{t: t, faulty: map[string]string{tt.tool: tt.code}}
 			facts := []*node.Facts{{Node: "n1", Hostname: "n1", PVE: &node.PVE{}}}
-			ps := problem.ProblemsOf(machine.Preflight(t.Context(), p, nil, facts, map[string]node.Node{"n1": n}))
+			ps := problem.ProblemsOf(preflight.Check(t.Context(), p, nil, facts, map[string]node.Node{"n1": n}))
 			if (ps.Err() != nil) != tt.isRefused || tt.isRefused && ps[0].Node != "n1" {
 				t.Errorf("got %v", ps)
 			}

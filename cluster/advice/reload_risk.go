@@ -1,9 +1,10 @@
-package view
+package advice
 
 import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/votes/votequorum"
@@ -12,19 +13,19 @@ import (
 
 // ReloadRisk returns a warning if quorum depends on votes or expected votes that were set at runtime. A reload replaces
 // both with the values in corosync.conf.
-func (v *View) ReloadRisk() (problem.Problem, bool) {
-	conf, parts := v.EffectiveConfig(), Partitions(v)
+func ReloadRisk(v *view.View) (problem.Problem, bool) {
+	conf, parts := v.EffectiveConfig(), view.Partitions(v)
 	if len(parts) == 0 || !parts[0].IsQuorate() || conf.ExpectedVotes() == 0 {
 		return problem.Problem{}, false
 	}
 	now := parts[0].QuorumStatus()
-	absent := v.namesOutside(parts[0].IDs)
-	if len(absent) == 0 || v.survivesReload(parts[0]) {
+	absent := namesOutside(v, parts[0].IDs)
+	if len(absent) == 0 || survivesReload(v, parts[0]) {
 		return problem.Problem{}, false
 	}
 
 	var remove howto.Remedy
-	if unreachable := NamesOf(v.NodesIn(Unreachable)); len(unreachable) > 0 {
+	if unreachable := view.NamesOf(v.NodesIn(view.Unreachable)); len(unreachable) > 0 {
 		remove = howto.Step("Remove any node that has failed permanently",
 			howto.Tool(append([]string{"delnode", "--offline"}, unreachable...)...))
 	}
@@ -34,7 +35,7 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 			restore, remove)
 	}
 	loss := "a reload would cause a loss of quorum"
-	if slices.ContainsFunc(v.ReachedFacts(), HasArmedWatchdog) {
+	if slices.ContainsFunc(v.ReachedFacts(), view.HasArmedWatchdog) {
 		loss += " and a reset by HA"
 	}
 
@@ -50,18 +51,15 @@ func (v *View) ReloadRisk() (problem.Problem, bool) {
 		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), configured, loss), true
 }
 
-// HasArmedWatchdog reports whether Proxmox VE's HA resets a node that stays without quorum.
-func HasArmedWatchdog(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog }
-
 // survivesReload reports whether a partition has quorum once its members have loaded their files again.
-func (v *View) survivesReload(p *Partition) bool {
+func survivesReload(v *view.View, p *view.Partition) bool {
 	hasQuorum := func(s votequorum.State) bool { return s.HasQuorum(p.IDs) }
 	now := v.QuorumModel().State
 	return !hasQuorum(now) || slices.ContainsFunc(now.Reload(p.QuorumStatus().NodeID, false), hasQuorum)
 }
 
 // namesOutside returns the listed nodes that have none of these ids.
-func (v *View) namesOutside(ids []node.ID) []string {
+func namesOutside(v *view.View, ids []node.ID) []string {
 	var names []string
 	for _, n := range v.Nodes {
 		if n.Conf != nil && !slices.Contains(ids, n.Conf.ID) {

@@ -1,9 +1,10 @@
-package machine
+package preflight
 
 import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/csync2"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -14,7 +15,7 @@ import (
 // checkCsync2 refuses a joining machine whose csync2 would pass the key to a host that the members' csync2 does not list.
 // That happens if a node was removed while this one was parked. Other differences become notes of the plan.
 func checkCsync2(p *node.Plan, v *view.View, joining []view.Node) problem.Problems {
-	p.Notes = append(p.Notes, v.CompareCsync2(joining...)...)
+	p.Notes = append(p.Notes, advice.CompareCsync2(v, joining...)...)
 
 	var listed []view.Node
 	for _, n := range v.Nodes {

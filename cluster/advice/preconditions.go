@@ -1,10 +1,12 @@
-package view
+package advice
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/model/machine"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
@@ -17,17 +19,17 @@ import (
 // that it no longer lists. A node that was removed while it was down returns
 // with its old corosync.conf, which still names the others. The result is false
 // in that case: nothing else that is wrong there matters, so planning can stop.
-func (v *View) CheckAsked(ps *problem.Problems) bool {
+func CheckAsked(ps *problem.Problems, v *view.View) bool {
 	conf := v.Conf.Config()
 	if len(conf.Nodes) == 0 { // with multicast corosync needs no nodelist
 		return true
 	}
-	var left *Node
+	var left *view.Node
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		switch {
 		case !n.Asked || n.Facts == nil:
-		case n.Conf != nil || FileID(n.Facts) == node.Hash(v.Conf.Bytes()):
+		case n.Conf != nil || view.FileID(n.Facts) == node.Hash(v.Conf.Bytes()):
 			return true // this is the cluster that was meant
 		default:
 			left = n
@@ -46,7 +48,7 @@ func (v *View) CheckAsked(ps *problem.Problems) bool {
 // WarnMixedVersions warns of a plan that reloads while members have different
 // versions of corosync. The authors of corosync do not support that
 // (corosync-cfgtool(8)).
-func (v *View) WarnMixedVersions(p *node.Plan) {
+func WarnMixedVersions(v *view.View, p *node.Plan) {
 	reloads := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
 		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindReloadConf || o.Kind == op.KindRereadKey })
 	})
@@ -55,7 +57,7 @@ func (v *View) WarnMixedVersions(p *node.Plan) {
 	}
 	nodes := map[node.Version][]string{}
 	for _, n := range v.Nodes {
-		if IsActive(&n) {
+		if view.IsActive(&n) {
 			nodes[n.Facts.Corosync] = append(nodes[n.Facts.Corosync], n.Name)
 		}
 	}
@@ -74,9 +76,9 @@ func (v *View) WarnMixedVersions(p *node.Plan) {
 // CheckProvider refuses a cluster that runs without a quorum provider. No node
 // counts votes there, and corosync-quorumtool prints nothing. The result is
 // false in that case, and planning can stop.
-func (v *View) CheckProvider(ps *problem.Problems) bool {
+func CheckProvider(ps *problem.Problems, v *view.View) bool {
 	for _, n := range v.Nodes {
-		if IsActive(&n) && LacksProvider(&n) {
+		if view.IsActive(&n) && view.LacksProvider(&n) {
 			remedy := howto.Step("Enable votequorum (this restarts corosync on all nodes)",
 				howto.Tool("conf", "set", "quorum.provider", "corosync_votequorum", "--restart"))
 			ps.Add(problem.CodeConfErrors, n.Name, remedy, "corosync is running without a quorum provider, so votes are not counted")
@@ -86,16 +88,9 @@ func (v *View) CheckProvider(ps *problem.Problems) bool {
 	return true
 }
 
-// LacksProvider reports whether corosync on the node reports no quorum because
-// it has no quorum provider.
-func LacksProvider(n *Node) bool {
-	f := n.Facts
-	return f.Runtime != nil && f.Runtime.Err != nil && f.NoAnswer() == nil
-}
-
 // CheckNodelist checks that corosync.conf lists the nodes of the cluster. With
 // multicast corosync does not need such a list.
-func (v *View) CheckNodelist(ps *problem.Problems) bool {
+func CheckNodelist(ps *problem.Problems, v *view.View) bool {
 	if len(v.Conf.Config().Nodes) > 0 {
 		return true
 	}
@@ -105,24 +100,24 @@ func (v *View) CheckNodelist(ps *problem.Problems) bool {
 }
 
 // CheckNodeIDs checks that corosync.conf has the node id of every node and of every member.
-func (v *View) CheckNodeIDs(ps *problem.Problems) {
+func CheckNodeIDs(ps *problem.Problems, v *view.View) {
 	listed := v.EffectiveConfig().Nodes
 	for i, n := range v.Conf.Config().Nodes {
 		switch id := listed[i].ID; {
 		case n.ID != 0:
-		case v.wouldRename(listed[i]):
-			edit := fmt.Sprintf(`Set "nodeid: %d" and "name: %s" for it in corosync.conf on all nodes`, id, v.nameWithoutID(id))
+		case v.WouldRename(listed[i]):
+			edit := fmt.Sprintf(`Set "nodeid: %d" and "name: %s" for it in corosync.conf on all nodes`, id, v.NameWithoutID(id))
 			ps.Add(problem.CodeConfigInvalid, n.Label(), howto.Step(edit),
 				"the node has no nodeid in corosync.conf, and adding one would change its name in Pacemaker from %s to %s",
-				v.nameWithoutID(id), nameInFile(n))
+				v.NameWithoutID(id), view.NameInFile(n))
 		default:
 			ps.Add(problem.CodeConfigInvalid, n.Label(), howto.Step("Start corosync on the node, or make its ring0_addr resolve to one IPv4 address"),
 				"the node has no nodeid in corosync.conf, and the id that corosync derives for it is unknown")
 		}
 	}
-	for _, p := range Partitions(v) {
+	for _, p := range view.Partitions(v) {
 		for _, id := range p.IDs {
-			if !HasNodeID(listed, id) {
+			if !view.HasNodeID(listed, id) {
 				ps.Add(problem.CodeUnknownMember, "", howto.Step("Stop corosync on that node first"),
 					"node id %d is a cluster member but is not listed in corosync.conf", id)
 			}
@@ -131,24 +126,24 @@ func (v *View) CheckNodeIDs(ps *problem.Problems) {
 }
 
 // CheckOnePartition checks that corosync runs, and that all its members are together.
-func CheckOnePartition(v *View, ps *problem.Problems, parts []*Partition) bool {
+func CheckOnePartition(v *view.View, ps *problem.Problems, parts []*view.Partition) bool {
 	switch len(parts) {
 	case 0:
-		ps.Add(problem.CodeNotQuorate, "", v.HowToStartAll(), "corosync is not running on any reachable node")
+		ps.Add(problem.CodeNotQuorate, "", HowToStartAll(v), "corosync is not running on any reachable node")
 	case 1:
 		return true
 	default:
-		ps.Add(problem.CodePartition, "", v.HowToEndSplit(), "the cluster is split into %d partitions", len(parts))
+		ps.Add(problem.CodePartition, "", HowToEndSplit(v), "the cluster is split into %d partitions", len(parts))
 	}
 	return false
 }
 
 // CheckAway checks that the cluster can get a new configuration while the node cannot be
 // reached. The rollout decides what becomes of a node that is not running.
-func (v *View) CheckAway(ps *problem.Problems, n *Node) {
+func CheckAway(ps *problem.Problems, v *view.View, n *view.Node) {
 	switch isRunning := v.StateOf(n).IsInPartition(); {
 	case isRunning && n.IsLoggedIn():
-		*ps = append(*ps, WhyUnknown(n)...)
+		*ps = append(*ps, WhyNodeUnknown(n)...)
 	case isRunning:
 		p := problem.OfNode(n.Name, n.Err)
 		p.Message = "this active member cannot be reached to update corosync.conf, so it would reload the old file: " + p.Message
@@ -158,10 +153,10 @@ func (v *View) CheckAway(ps *problem.Problems, n *Node) {
 
 // CheckNothingPending refuses to start a node while a member has not loaded its new
 // corosync.conf. The started node would be ahead of that member.
-func (v *View) CheckNothingPending(ps *problem.Problems) {
-	files := v.NewFileChecker()
+func CheckNothingPending(ps *problem.Problems, v *view.View) {
+	files := NewFileChecker(v)
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; IsActive(n) && n.Conf != nil && files.Verdict(n.Facts) == FilePending {
+		if n := &v.Nodes[i]; view.IsActive(n) && n.Conf != nil && files.Verdict(n.Facts) == view.FilePending {
 			p := files.Problem(n)
 			p.Message = fmt.Sprintf("%s, so any node started now would have a newer configuration than this member", p.Message)
 			*ps = append(*ps, *p)
@@ -172,14 +167,14 @@ func (v *View) CheckNothingPending(ps *problem.Problems) {
 // CheckUsable checks that a node can be changed. Its files must be known, which requires root, and no
 // other operation may be under way. The result is false only if the node does
 // not answer.
-func CheckUsable(n *Node, ps *problem.Problems) bool {
+func CheckUsable(n *view.Node, ps *problem.Problems) bool {
 	if n.Facts == nil {
 		*ps = append(*ps, problem.OfNode(n.Name, n.Err))
 		return false
 	}
 	*ps = append(*ps, n.Facts.Unread(node.PartConf, node.PartKey, node.PartJournal, node.PartPmxcfs)...)
 	if n.Facts.IsUnmanaged {
-		*ps = append(*ps, Unmanaged(n))
+		*ps = append(*ps, machine.Unmanaged(n))
 	}
 	CheckIdle(ps, n.Facts, n.Name)
 	return true
@@ -199,15 +194,7 @@ func CheckIdle(ps *problem.Problems, f *node.Facts, name string) {
 				command = e.Plan.Command
 			}
 			ps.Add(problem.CodeUnfinished, name, operation.RemedyToEnd(name, e.ID),
-				"operation %s %s and must be resumed or undone%s", e.ID, HowItStopped(e.Plan), text.OrNothing(": ", command))
+				"operation %s %s and must be resumed or undone%s", e.ID, view.HowItStopped(e.Plan), text.OrNothing(": ", command))
 		}
 	}
-}
-
-// HowItStopped says why an operation with this plan is open although no command works on it. The plan may be nil.
-func HowItStopped(p *node.Plan) string {
-	if p != nil && p.Pauses {
-		return "has stopped" // it may have paused by itself
-	}
-	return "was interrupted"
 }
