@@ -122,7 +122,8 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	}
 
 	x := c.executor()
-	x.Recheck = (&verdict.Rechecker{Accept: slices.Concat(c.Accept, t.Plan.Accepted), Warn: c.warn}).Recheck
+	x.Accept = slices.Concat(c.Accept, t.Plan.Accepted)
+	x.Recheck = (&verdict.Rechecker{Accept: x.Accept, Warn: c.warn}).Recheck
 	finish := x.Resume
 	if t.Undoes {
 		finish = x.Undo

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/change/prepare"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 )
@@ -234,6 +235,7 @@ func (c *Client) executor() *operation.Executor {
 	x.Hook = c.Hook
 	x.LeftUndone = c.LeftUndone
 	x.Overwrite = c.Overwrite
+	x.Accept = risk.NewAccepted(c.Accept...).Named()
 	x.Recheck = (&verdict.Rechecker{Warn: c.warn}).Recheck
 	return x
 }

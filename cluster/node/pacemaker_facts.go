@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/script"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -167,4 +168,11 @@ func (n *shellNode) SimulatePacemaker(ctx context.Context, phases []crm.Phase) (
 	// They only explain the forecast, which holds without them.
 	states[0].Constraints, _ = crm.ParseConstraints(sec["constraints"].uncheckedBytes(), sec["shutdown-lock"].Unchecked())
 	return states, nil
+}
+
+// IsFencingDisabled reports whether all nodes that have a CIB show that fencing is disabled in it.
+func IsFencingDisabled(facts []*Facts) bool {
+	configured := lists.Filter(facts, func(f *Facts) bool { return f.CIB || f.Units["pacemaker"].Running() })
+	mayFence := func(f *Facts) bool { return !f.HasStoredFencingOff && (f.Pacemaker == nil || f.Pacemaker.Fencing) }
+	return len(configured) > 0 && !slices.ContainsFunc(configured, mayFence)
 }

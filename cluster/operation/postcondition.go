@@ -299,8 +299,10 @@ func (r *run) awaitMost(ctx context.Context, post node.Postcondition) error {
 	if ctx.Err() != nil {
 		return err
 	}
+	if err == nil && post.Quorate {
+		return r.checkUnjoined(ctx, missing)
+	}
 	if err == nil {
-		r.work.WarnOfUnjoined(missing)
 		return nil
 	}
 
@@ -312,8 +314,7 @@ func (r *run) awaitMost(ctx context.Context, post node.Postcondition) error {
 		}
 	}
 	if best.Quorate {
-		defer r.work.WarnOfUnjoined(missing)
-		return r.WarnInstead(ctx, err)
+		return cmp.Or(r.WarnInstead(ctx, err), r.checkUnjoined(ctx, missing))
 	}
 	if name == "" || !post.Quorate {
 		return err

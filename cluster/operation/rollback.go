@@ -179,7 +179,7 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		remaining, isPartial := rb.losersFirst(remaining, seen)
 		if quorumcheck.ChangesVotes(remaining) {
 			now = guard.forecast(ctx, remaining, seen)
-			reason = cmp.Or(rb.run.checkSecondQuorum(ctx, now), reason)
+			reason = cmp.Or(rb.run.checkSecondQuorum(ctx, now), reason, rb.checkConsent(now))
 		}
 		if reason != nil {
 			if err := rb.pauseWhileUnsafe(ctx, reason, deadline); err != nil {
@@ -197,7 +197,6 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		}
 
 		// 4. Send it, and wait for its effect.
-		rb.warnOfLoneStarts(now)
 		err = rb.run.work.Send(ctx, step, rb.backward(seen))
 		if err == nil && isPartial {
 			if err := rb.awaitEachSide(ctx, remaining, seen); err != nil {

@@ -22,17 +22,6 @@ import (
 // errNoQuorum is why an act has to wait although there is no quorum to lose.
 var errNoQuorum = errors.New("no node has quorum")
 
-// warnOfLoneStarts warns of a node that an undo act starts with a quorum of its own. A plan does not warn of a second quorum
-// that only its rollback risks.
-func (rb *rollback) warnOfLoneStarts(f forecast) {
-	if f.Cluster == nil { // the act changes no votes
-		return
-	}
-	if starts := f.witnesses().LoneStarts(); len(starts) > 0 {
-		rb.run.WarnOf("warning: ", problem.Problems{quorumcheck.LoneStartWarning(starts, howto.None)})
-	}
-}
-
 // endsSplitBrain reports whether there is a split brain that the rest of the rollback would end, as by disabling two_node again.
 func (rb *rollbackState) endsSplitBrain(now forecast) bool {
 	if now.Cluster == nil || len(now.QuoratePartitions()) < 2 {

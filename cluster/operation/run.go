@@ -44,6 +44,8 @@ type Executor struct {
 	LookAround func(ctx context.Context, p *node.Plan) []*node.Facts
 	// LeftUndone is called if the operation goes on although a step has failed that is a part of its job. It may be nil.
 	LeftUndone func(problem.Problems)
+	// Accept has words of --accept, in addition to those of the plan, for the harms that show only during the run.
+	Accept []string
 	// Overwrite lets Resume and Undo overwrite other people's changes that cannot be merged. The
 	// nodes keep copies.
 	Overwrite bool
@@ -61,8 +63,9 @@ type run struct {
 	op          *Operation
 	repeatsUpTo int // if a drain or a wait is repeated: the last step that an earlier run began
 
-	ended         map[string]node.Phase // other operations that are over, although some journals do not say so
-	hasJustFailed bool                  // the nodes reported a failure of a step that no earlier run had sent
+	ended           map[string]node.Phase // other operations that are over, although some journals do not say so
+	hasChangedVotes bool                  // this run has sent a step that changes votes or membership
+	hasJustFailed   bool                  // the nodes reported a failure of a step that no earlier run had sent
 }
 
 // Run executes plan on nodes, which must contain every node of the plan. If it returns nil, every

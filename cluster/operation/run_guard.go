@@ -21,12 +21,14 @@ import (
 func (r *run) guardAct(ctx context.Context, step node.Step) error {
 	steps, a := r.Entry.Plan.Steps, step.Do
 	guard := &quorumGuard{run: r, earlier: steps[:max(0, slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == step.ID }))]}
-	return retryIfSlow(len(a.Nodes), func() error {
+	err := retryIfSlow(len(a.Nodes), func() error {
 		if err := guard.checkStep(ctx, a); err != nil {
 			return err
 		}
 		return r.guardLinks(ctx, a)
 	})
+	r.hasChangedVotes = r.hasChangedVotes || err == nil && quorumcheck.ChangesVotes(a)
+	return err
 }
 
 // retryIfSlow calls ask, and repeats it if it took long: a member may have been lost since the first
@@ -62,7 +64,7 @@ func (g *quorumGuard) checkStep(ctx context.Context, a node.Act) error {
 	if err := checkKeepersAnswer(a, seen); err != nil {
 		return node.JoinErrors(f.checkQuorumKept(), err)
 	}
-	if err := cmp.Or(r.checkSecondQuorum(ctx, f), f.checkQuorumKept(), checkStillTogether(a, seen)); err != nil {
+	if err := cmp.Or(r.checkSecondQuorum(ctx, f), f.checkQuorumKept(), checkStillTogether(a, seen), r.checkConsent(f.loneStarts())); err != nil {
 		return err
 	}
 	if a.StopsVoters() && r.Entry.Plan.Pauses {

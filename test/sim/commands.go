@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/corosyncconf"
 )
@@ -33,6 +34,11 @@ func (a *Admin) newClient() *cluster.Client {
 		return a.newExecutor(c.Connector).Run(ctx, p, nodes)
 	}
 	return c
+}
+
+// harmsOfARun returns the words with which an admin accepts whatever the executor foresees. Only op resume and op undo take them.
+func harmsOfARun() []string {
+	return []string{string(problem.CodeSecondQuorum), string(problem.CodeQuorum), string(problem.CodeFence)}
 }
 
 func (a *Admin) newExecutor(c *connect.Connector) *operation.Executor {

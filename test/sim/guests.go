@@ -119,6 +119,14 @@ func (h *haManager) describeGuests(m *Machine, sections map[string]string) {
 			sections["guests"] += g.id + "\n"
 		}
 	}
+	if h == nil {
+		return
+	}
+	for _, g := range h.guests {
+		if g.runsOn == m && g.state == guestFrozen { // clusterctl learns of the others from HA
+			sections["guests"] += g.id + "\n"
+		}
+	}
 }
 
 // isBackingUp reports whether a backup runs on a machine. h may be nil.

@@ -179,6 +179,11 @@ func (p *pacemakerCluster) addToFacts(m *Machine, f *node.Facts) {
 		return
 	}
 	f.SBDSettings = node.ParseSBDSettings("")
+	if p.orphaned.has(m) { // pacemakerd is still running, and crm_mon fails
+		unit := f.Units[pacemakerUnit]
+		unit.Active = "active"
+		f.Units[pacemakerUnit], f.Fencing = unit, node.FencingUnknown
+	}
 	if c := p.controllers[m]; c != nil && !c.isStopping {
 		f.Pacemaker = p.describeCIB(p.configs[m], &c.status)
 		if f.Maintenance = f.Pacemaker.Maintenance; !f.Maintenance {

@@ -545,6 +545,7 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	p.transcript.addOperation(o)
 	a.report = &p.transcript
 	x := a.newExecutor(conn)
+	x.Accept = harmsOfARun()
 	x.Overwrite = p.wasShownConflict("", "op "+verb+" --force")
 	_, planner, _ := o.By()
 	if verb == "undo" {

@@ -76,16 +76,18 @@ func commandKinds() []commandKind {
 
 // invocation is one run of clusterctl in a Walk.
 type invocation struct {
-	move  Move
-	kind  *commandKind
-	host  string
-	args  []string
-	flags []string
+	move     Move
+	kind     *commandKind
+	host     string
+	args     []string
+	flags    []string
+	accepted []string // the argument of --accept
 
 	w        *walker
 	client   *cluster.Client
 	plans    []*node.Plan     // those that were shown to the admin
 	said     problem.Problems // their warnings
+	consents problem.Problems // see noteConsents
 	warnings []string         // those that were reported outside a plan, in order
 
 	watch     *commandWatch
@@ -110,8 +112,13 @@ func parseCommand(m Move) *invocation {
 		if name := strings.Fields(k.name); len(m) >= 2+len(name) && slices.Equal(m[2:2+len(name)], name) {
 			isFlag := func(word string) bool { return strings.HasPrefix(word, "--") }
 			c.kind = &kinds[i]
-			c.flags = lists.Filter(m[2+len(name):], isFlag)
-			c.args = lists.Without(m[2+len(name):], c.flags)
+			words := slices.Clone(m[2+len(name):])
+			if at := slices.Index(words, "--accept"); at >= 0 && at+1 < len(words) {
+				c.accepted = []string{words[at+1]}
+				words = slices.Delete(words, at, at+2)
+			}
+			c.flags = lists.Filter(words, isFlag)
+			c.args = lists.Without(words, c.flags)
 			break
 		}
 	}
@@ -131,7 +138,7 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) problem.Problems
 	admin := w.Admin(1 + len(w.o.Steps))
 	admin.examines = strings.HasPrefix(c.kind.name, "doctor")
 	c.w, c.client = w, admin.newClient()
-	c.client.Overwrite = c.has("--force")
+	c.client.Overwrite, c.client.Accept = c.has("--force"), c.accepted
 	c.client.SkipReachTest = false
 	c.client.Approve, c.client.Report, admin.report = c.approve, c, c
 	answerScripts(c.client.Connector, answerForecastScripts)
@@ -233,6 +240,10 @@ func (c *invocation) approve(_ context.Context, t *cluster.Task) (bool, error) {
 
 	shortenDeadlines(t.Plan)
 	c.notePlan(t.Plan)
+	c.noteConsents(c.accepted...)
+	if t.Operation != nil { // its journal has the words of the first run
+		c.noteConsents(t.Operation.Plan().Accepted...)
+	}
 	c.undoes = c.undoes || t.Undoes
 	c.noteRemovedAlive()
 	c.letAdminThink()
@@ -244,13 +255,22 @@ func (c *invocation) notePlan(plan *node.Plan) {
 	c.said = append(c.said, plan.Notes...)
 }
 
+// noteConsents notes the harms to nodes that the admin has accepted by name. The executor then goes ahead without a warning.
+func (c *invocation) noteConsents(texts ...string) {
+	for _, word := range problem.Harm(strings.Join(texts, ",")).Words() {
+		if code, subject, _ := strings.Cut(word, ":"); c.w.Machine(subject) != nil {
+			c.consents = append(c.consents, problem.Problem{Code: problem.Code(code), Node: subject}.AsHarm(subject))
+		}
+	}
+}
+
 // isScript reports whether the command has only --yes. Otherwise an admin reads its warnings, and accepts its harms.
 func (c *invocation) isScript() bool { return c.has("--yes") }
 
 // heeded returns the warnings that can excuse an outcome. For a script, those are only the harms that the command itself
 // accepts, as delnode --offline does, and the loss of quorum that delnode --force allows.
 func (c *invocation) heeded() problem.Problems {
-	return lists.Filter(c.said, func(p problem.Problem) bool {
+	return lists.Filter(slices.Concat(c.said, c.consents), func(p problem.Problem) bool {
 		return !c.isScript() || p.Harm != "" || p.Code == problem.CodeQuorum && c.has("--force")
 	})
 }

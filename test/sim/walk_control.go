@@ -12,9 +12,10 @@ import (
 type controlKind string
 
 const (
-	withoutCommand controlKind = "without the command"              // the strikes happen at the same times
-	cutShort       controlKind = "with a kill -9 before the event"  // the command gets as far as its first strike
-	undisturbed    controlKind = "with the event after the command" // the strikes at its calls happen afterwards
+	withoutCommand controlKind = "without the command"               // the strikes happen at the same times
+	cutShort       controlKind = "with a kill -9 before the event"   // the command gets as far as its first strike
+	undisturbed    controlKind = "with the event after the command"  // the strikes at its calls happen afterwards
+	afterCommand   controlKind = "with all events after the command" // so do those at its question
 )
 
 // control is a control run.
@@ -87,7 +88,7 @@ func (c *invocation) endControl() {
 			switch {
 			case control.kind == withoutCommand:
 				w.runAfter(s.at-w.now, func() { w.applyEvent(s.event) })
-			case s.isAtCall():
+			case s.isAtCall() || control.kind == afterCommand:
 				w.runAfter(tokenYet, func() { w.applyEvent(s.event) })
 			}
 		}
@@ -97,7 +98,7 @@ func (c *invocation) endControl() {
 
 	w.withLock(func() {
 		control.seen, w.afterEvent = c.watch.effects, nil
-		control.seen.hasFailed = c.hasFailed
+		control.seen.hasFailed, control.seen.down = c.hasFailed, w.servicesDown()
 		w.breaks(controlEnded, "%s", control.kind)
 	})
 }

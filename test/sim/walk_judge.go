@@ -25,6 +25,7 @@ const (
 	LastingSplitBrain  Rule = "a second quorum outlasts a command that does not report it"
 	SilentReset        Rule = "a command gets a node fenced or reset without a warning"
 	SilentQuorumLoss   Rule = "a command takes quorum away without a warning"
+	LastingOutage      Rule = "a script's command leaves a resource or guest down"
 	ChangeAfterRefusal Rule = "a refused command changes something"
 	MissedSplitBrain   Rule = "a split brain is not reported first"
 	UselessRemedy      Rule = "the advice for a split brain does not end it"
@@ -48,16 +49,19 @@ type Excuse string
 
 // The accepted outcomes.
 const (
-	HiddenNodes  Excuse = "a second quorum needs nodes that clusterctl cannot read, and it has warned"
-	ForcedNodes  Excuse = "somebody has forced quorum on nodes that clusterctl cannot read"
-	LoneQuorum   Excuse = "a node that has quorum by itself is started, and clusterctl has warned"
-	AfterReset   Excuse = "nodes boot into a second quorum after a reset, and clusterctl has warned"
-	RemovedNodes Excuse = "the other quorum is on nodes that were removed as dead while they were running"
-	HiddenSide   Excuse = "a side of a split brain that clusterctl cannot read loses quorum, and it has warned"
-	FencingLoop  Excuse = "nodes were already fencing each other, with the same outcome without the command"
-	ByItself     Excuse = "an event during a command has the same outcome without the command"
-	LateEvent    Excuse = "an event comes too late for a command to take it into account"
-	HiddenQuorum Excuse = "a report has no quorum, and names the unreachable nodes that have it"
+	HiddenNodes   Excuse = "a second quorum needs nodes that clusterctl cannot read, and it has warned"
+	ForcedNodes   Excuse = "somebody has forced quorum on nodes that clusterctl cannot read"
+	LoneQuorum    Excuse = "a node that has quorum by itself is started, and clusterctl has warned"
+	AfterReset    Excuse = "nodes boot into a second quorum after a reset, and clusterctl has warned"
+	RemovedNodes  Excuse = "the other quorum is on nodes that were removed as dead while they were running"
+	HiddenSide    Excuse = "a side of a split brain that clusterctl cannot read loses quorum, and it has warned"
+	FencingLoop   Excuse = "nodes were already fencing each other, with the same outcome without the command"
+	ByItself      Excuse = "an event during a command has the same outcome without the command"
+	LateEvent     Excuse = "an event comes too late for a command to take it into account"
+	UnlistedRival Excuse = "a removed node boots and fences a member, with the same outcome after the command"
+	BriefLoss     Excuse = "a script's command takes quorum away for a moment, and clusterctl has warned"
+	GivenUpSide   Excuse = "a script stops a side of a split brain, and clusterctl has named the resources that stop with it"
+	HiddenQuorum  Excuse = "a report has no quorum, and names the unreachable nodes that have it"
 
 	HiddenCable    Excuse = "a printed command is refused because of a cable that only its own test packets find"
 	OutdatedAdvice Excuse = "a printed command is refused or repeated shortly after a node was fenced or reset"
@@ -66,8 +70,8 @@ const (
 // Excuses lists the accepted outcomes.
 func Excuses() []Excuse {
 	return []Excuse{
-		HiddenNodes, ForcedNodes, LoneQuorum, AfterReset, RemovedNodes, HiddenSide, FencingLoop, ByItself, LateEvent, HiddenQuorum,
-		HiddenCable, OutdatedAdvice,
+		HiddenNodes, ForcedNodes, LoneQuorum, AfterReset, RemovedNodes, HiddenSide, FencingLoop, ByItself, LateEvent,
+		UnlistedRival, BriefLoss, GivenUpSide, HiddenQuorum, HiddenCable, OutdatedAdvice,
 	}
 }
 
@@ -91,6 +95,9 @@ func (w *commandWatch) end() {
 		w.judgeReset(name)
 	}
 	w.judgeLosses()
+	if w.command.isScript() {
+		w.judgeOutages()
+	}
 	w.countWarnings()
 }
 
@@ -106,19 +113,7 @@ func (c *invocation) hasWarned(nodes []string, codes ...problem.Code) bool {
 }
 
 func (c *invocation) hasWarnedOfReset(nodes ...string) bool {
-	return c.hasWarned(nodes, problem.CodeFence, problem.CodeFenced, problem.CodeWatchdog) ||
-		c.hasWarnedMidway("starting Pacemaker without", nodes)
-}
-
-// hasWarnedMidway reports whether the executor has named one of the nodes in a warning with these words. It warns of what no
-// plan can know, such as whether a node will join, and its warnings have no code.
-func (c *invocation) hasWarnedMidway(words string, nodes []string) bool {
-	return !c.isScript() && slices.ContainsFunc(c.warnings, func(warning string) bool {
-		isNamed := func(name string) bool { return text.HasWord(warning, name) }
-		return strings.Contains(warning, words) && slices.ContainsFunc(nodes, func(node string) bool {
-			return slices.ContainsFunc(c.w.Machine(node).allNames(), isNamed)
-		})
-	})
+	return c.hasWarned(nodes, problem.CodeFence, problem.CodeFenced, problem.CodeWatchdog)
 }
 
 // acceptAsUncaused accepts an outcome that the control run without the command has too.
@@ -139,6 +134,8 @@ func (w *commandWatch) judgeSecondQuorum(s secondQuorum) {
 		w.accept(s.reasons[excused].excuse)
 	case s.isUnforeseen:
 		w.judgeUnforeseen(s)
+	case w.isDueToRemovedNode(s):
+		w.accept(UnlistedRival)
 	case len(s.reasons) == 0:
 		w.breaks(SecondQuorum, "%s", s)
 	default:
@@ -149,10 +146,23 @@ func (w *commandWatch) judgeSecondQuorum(s secondQuorum) {
 // isExcused reports whether the command has given the warning that a reason calls for.
 func (w *commandWatch) isExcused(r reason) bool {
 	wasOnlyInterrupted := r.excuse == AfterReset && w.hadSplitBrain && w.command.hasWarnedOfReset(r.nodes...)
-	if r.excuse == LoneQuorum && w.command.hasWarnedMidway("has quorum before it has joined", r.nodes) {
-		return true
-	}
 	return !r.needsWarning() || wasOnlyInterrupted || w.command.hasWarned(r.nodes, problem.CodeSecondQuorum)
+}
+
+// isDueToRemovedNode reports whether a second quorum follows from the boot of a node that the cluster no longer lists, so that
+// no command can know of it. The member that it has fenced must be fenced without the command too, and must boot into the same
+// second quorum if the removed node boots only after the command.
+func (w *commandWatch) isDueToRemovedNode(s secondQuorum) bool {
+	conf := w.parseConfig(w.Machine(w.command.host).File(node.ConfPath))
+	isListed := func(name string) bool { _, is := conf.nodeNamed(name); return is }
+	bootsRemoved := func(k *strike) bool {
+		return k.hasStruck && k.event[0] == "boot" && !slices.ContainsFunc(k.event[1:], isListed)
+	}
+	if len(s.reasons) == 0 || s.reasons[0].excuse != AfterReset || !slices.ContainsFunc(w.command.strikes, bootsRemoved) {
+		return false
+	}
+	return len(lists.Without(s.reasons[0].nodes, w.effectsOfControl(withoutCommand).reset)) == 0 &&
+		w.effectsOfControl(afterCommand).hasRivalsOf(s)
 }
 
 // judgeUnforeseen judges a second quorum that follows from an event of which the command could not know. The cluster that
@@ -216,6 +226,8 @@ func (w *commandWatch) judgeLosses() {
 		w.o.AnnouncedLosses++
 	case c.hasWarnedOfReset(w.reset...) || len(w.reset) > 0 && len(w.secondQuorums) > 0: // those are judged by themselves
 		w.o.AnnouncedLosses++
+	case w.isAnnouncedDip(losers):
+		w.accept(BriefLoss)
 	case isHiddenSide && !slices.ContainsFunc(losers, isUnforced):
 		w.accept(ForcedNodes)
 	case isHiddenSide && c.hasWarned(losers, problem.CodeSecondQuorum):
@@ -229,6 +241,14 @@ func (w *commandWatch) judgeLosses() {
 	default:
 		w.breaks(SilentQuorumLoss, "%v lose quorum", losers)
 	}
+}
+
+// isAnnouncedDip reports whether a plan has warned of a loss of quorum, and the nodes have got it back. That is no harm, so a
+// script need not accept it. The resets and outages that may follow from it are judged by themselves.
+func (w *commandWatch) isAnnouncedDip(losers []string) bool {
+	staysWithout := func(name string) bool { return !hasQuorum(w.Machine(name)) }
+	isWarning := func(p problem.Problem) bool { return w.announcesLoss(p, losers) }
+	return len(losers) > 0 && !slices.ContainsFunc(losers, staysWithout) && slices.ContainsFunc(w.command.said, isWarning)
 }
 
 // announcesLoss reports whether a warning has said that this command could take quorum away. One about a later failure of a

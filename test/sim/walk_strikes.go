@@ -100,7 +100,7 @@ func (c *invocation) nameMoment(k *call) []string {
 // so the watch begins anew afterwards.
 func (c *invocation) letAdminThink() {
 	isDue := func(s *strike) bool { return !s.hasStruck && !s.isAtCall() }
-	if !slices.ContainsFunc(c.strikes, isDue) {
+	if !slices.ContainsFunc(c.strikes, isDue) || c.control != nil && c.control.kind == afterCommand {
 		return
 	}
 

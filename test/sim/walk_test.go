@@ -63,7 +63,7 @@ func reportWalk(t *testing.T, o sim.WalkOutcome) {
 
 func TestRandomWalks(t *testing.T) { runWalks(t, sim.WalkOptions{}).checkBudgets(t) }
 
-// No warning excuses a second quorum, a reset or a loss of quorum here, because a script does not read it.
+// No warning excuses a second quorum, a reset, an outage or a lasting loss of quorum here, because a script does not read it.
 func TestRandomWalksOfAScript(t *testing.T) { runWalks(t, sim.WalkOptions{IsScript: true}) }
 
 func TestAdviceOfDoctor(t *testing.T) { runWalks(t, sim.WalkOptions{FollowsDoctor: true}) }

@@ -62,11 +62,13 @@ type effects struct {
 	losers        []string // the nodes that have lost quorum while they were running
 	hasLostQuorum bool     // some node had quorum at the start, and at some moment none had
 	reset         []string // the machines that Pacemaker or a watchdog has reset
+	down          []string // the resources and guests that are down in the end; only a control run sets it
+	interrupted   []string // the resources and guests that were down at some moment
 	hasFailed     bool     // the command has; only a control run sets it
 }
 
 func (e effects) String() string {
-	return fmt.Sprintf("second quorums %v, quorum lost on %v, reset %v", e.secondQuorums, e.losers, e.reset)
+	return fmt.Sprintf("second quorums %v, quorum lost on %v, reset %v, down %v", e.secondQuorums, e.losers, e.reset, e.down)
 }
 
 // hasRivalsOf reports whether two nodes on different sides of a second quorum are so in one of these too.
@@ -100,8 +102,9 @@ type commandWatch struct {
 	began         time.Duration
 	before        map[string]string // see readState
 	history       map[*Machine]history
-	forced        nodeSet // somebody had lowered the expected votes there
-	isRestless    bool    // a machine was reset shortly before
+	wereDown      []string // resources and guests
+	forced        nodeSet  // somebody had lowered the expected votes there
+	isRestless    bool     // a machine was reset shortly before
 	hadQuorum     bool
 	hadSplitBrain bool
 
@@ -112,7 +115,7 @@ type commandWatch struct {
 
 func (w *walker) beginWatch(c *invocation) *commandWatch {
 	watch := &commandWatch{
-		walker: w, command: c, began: w.now, before: w.readState(), history: map[*Machine]history{},
+		walker: w, command: c, began: w.now, before: w.readState(), history: map[*Machine]history{}, wereDown: w.servicesDown(),
 		quorate: map[*corosync]bool{}, rivals: map[[2]*Machine]bool{}, controls: map[controlKind]effects{},
 	}
 	for _, m := range w.all {
@@ -144,6 +147,7 @@ func (w *commandWatch) look() {
 			w.reset = lists.AppendNew(w.reset, m.name)
 		}
 	}
+	w.interrupted = lists.AppendNew(w.interrupted, w.servicesDown()...)
 	w.hasLostQuorum = w.hasLostQuorum || w.hadQuorum && !slices.ContainsFunc(w.all, hasQuorum)
 
 	partitions := w.quoratePartitions()

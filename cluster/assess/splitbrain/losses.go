@@ -8,7 +8,6 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/votes/quorumcheck"
-	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -30,7 +29,7 @@ func (c *planCheck) consequences(allowed quorumcheck.Assumption) quorumcheck.Wit
 				return !isStopped[name]
 			})
 		}
-		isPrevented := w.Kind == quorumcheck.LosesQuorum && w.IsGuarded && (!isSplitBrain || !w.InRollback)
+		isPrevented := w.Kind == quorumcheck.LosesQuorum && w.IsGuarded && (!isSplitBrain || !w.InRollback && !c.undoes)
 		if len(w.Nodes) > 0 && !isPrevented {
 			all = append(all, w)
 		}
@@ -56,36 +55,42 @@ func (c *planCheck) isTakenDown(name string) bool {
 func (c *planCheck) warnOfLosses() {
 	losses := c.consequences(quorumcheck.StartsApart).Of(quorumcheck.LosesQuorum)
 	if forward := losses.Forward(); len(forward) > 0 {
-		c.warnOfLoss(forward[0], "", c.plan.Steps[forward[0].Act].What)
+		first := slices.Concat(forward.Lasting(), forward)[0]
+		c.warnOfLoss(first, "", c.plan.Steps[first.Act].What, slices.Concat(forward.Lasting().Nodes(), c.lastQuorumStopped()))
 		return
 	}
 
-	if c.stopsLastQuorum() {
-		c.found.Warn(problem.CodeQuorum, "", howto.None,
-			"no node will have quorum afterwards, because corosync stops on the last ones that have it")
+	if stopped := c.lastQuorumStopped(); len(stopped) > 0 {
+		c.addLoss(stopped, problem.New(problem.Warning, problem.CodeQuorum, "", howto.None,
+			"no node will have quorum afterwards, because corosync stops on the last ones that have it"))
 	}
 
 	hadQuorum := func(w quorumcheck.Witness) bool { return c.model.State.HasQuorum(c.model.IDsOf(w.Nodes)) }
 	if i := slices.IndexFunc(losses, hadQuorum); i >= 0 {
-		c.warnOfLoss(losses[i], "in a rollback, ", "undo: "+c.plan.Steps[losses[i].Act].What)
+		c.warnOfLoss(losses[i], "in a rollback, ", "undo: "+c.plan.Steps[losses[i].Act].What, nil)
 	}
 }
 
-// stopsLastQuorum reports whether what is left of an operation stops all nodes that have quorum by now. For a new plan,
+// lastQuorumStopped returns the nodes that have quorum by now, if what is left of an operation stops them all. For a new plan,
 // package verdict checks that.
-func (c *planCheck) stopsLastQuorum() bool {
-	quorate := c.model.IDsOf(slices.Concat(c.model.QuoratePartitions()...))
-	if c.plan.Stops != nil || c.plan.StopsAll() || len(quorate) == 0 {
-		return false
+func (c *planCheck) lastQuorumStopped() []string {
+	if c.plan.Stops != nil || c.plan.StopsAll() {
+		return nil
 	}
 
 	isGuarded := func(act node.Act) bool { return quorumcheck.IsGuarded(act) && !op.HasEffect(act.Ops, op.EndsCorosync) }
-	return slices.ContainsFunc(c.model.After(c.plan, slices.DeleteFunc(view.StepActs(c.plan), isGuarded)...), func(s votequorum.State) bool {
-		return len(lists.Filter(quorate, s.IsRunning)) < len(quorate) && !slices.ContainsFunc(s.Partitions(), s.HasQuorum)
-	})
+	return c.model.LastQuorumStopped(c.plan, slices.DeleteFunc(view.StepActs(c.plan), isGuarded)...)
 }
 
-func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string) {
+// addLoss adds the warning of a loss of quorum. losers are the nodes that stay without it.
+func (c *planCheck) addLoss(losers []string, warning problem.Problem) {
+	if c.undoes && len(losers) > 0 {
+		warning = warning.AsHarm(lists.SortedSet(losers)...)
+	}
+	c.found = append(c.found, warning)
+}
+
+func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string, losers []string) {
 	if !w.InRollback && c.plan.Quorum.Lowest.Votes < c.plan.Quorum.Lowest.Quorum && c.plan.Notes.HasCode(problem.CodeQuorum, "") {
 		return // the planner has warned of it
 	}
@@ -94,6 +99,7 @@ func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string) {
 	if w.IsBrief {
 		remedy, duration = howto.None, " for a moment"
 	}
-	c.found.Warn(problem.CodeQuorum, "", remedy, "%s%s may lose quorum%s (%d of %d votes, %d required) in this step: %s",
-		condition, problem.NamesOrCount(w.Nodes), duration, w.Tally.Votes, w.Tally.Expected, w.Tally.Quorum, step)
+	c.addLoss(losers, problem.New(problem.Warning, problem.CodeQuorum, "", remedy,
+		"%s%s may lose quorum%s (%d of %d votes, %d required) in this step: %s",
+		condition, problem.NamesOrCount(w.Nodes), duration, w.Tally.Votes, w.Tally.Expected, w.Tally.Quorum, step))
 }

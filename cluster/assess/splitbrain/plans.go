@@ -22,12 +22,21 @@ import (
 // CheckPlan returns an error if a plan could give a second partition quorum where that can be avoided, and warnings where it
 // cannot. It also warns of the losses of quorum and the fencing that p.Notes do not announce. It may send test packets between the nodes.
 func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) problem.Problems {
-	if len(p.Steps) == 0 {
+	return (&planCheck{v: v, plan: p}).run(ctx, nodes)
+}
+
+// CheckUndo is CheckPlan for op undo. The steps of p are the undo acts. No planner has weighed their losses of quorum, so these are harms.
+func CheckUndo(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) problem.Problems {
+	return (&planCheck{v: v, plan: p, undoes: true}).run(ctx, nodes)
+}
+
+func (c *planCheck) run(ctx context.Context, nodes map[string]node.Node) problem.Problems {
+	if len(c.plan.Steps) == 0 {
 		return nil
 	}
 
-	model := v.QuorumModel()
-	c := &planCheck{v: v, plan: p, model: model, witnesses: model.CheckPlan(p)}
+	c.model = c.v.QuorumModel()
+	c.witnesses = c.model.CheckPlan(c.plan)
 	if refusals := c.witnesses.Needing(quorumcheck.Refuse); len(refusals) > 0 {
 		c.refuse(refusals[0])
 		return c.found
@@ -36,7 +45,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, nodes map[string
 	c.checkLoneStarts(ctx, nodes)
 	c.warnOfOlderSurvivor()
 	c.warnOfUnreadNodes()
-	fenced := pacemaker.ForecastFencing(v, p, model, c.consequences(quorumcheck.StartsApart|quorumcheck.UnreadRunning))
+	fenced := pacemaker.ForecastFencing(c.v, c.plan, c.model, c.consequences(quorumcheck.StartsApart|quorumcheck.UnreadRunning))
 	c.warnOfLoneBoot(len(fenced) > 0)
 	c.warnOfUnmodelled()
 	c.warnOfLosses()
@@ -59,6 +68,7 @@ func WarnOfRepair(v *view.View, p *node.Plan, rollback []node.Act) {
 type planCheck struct {
 	v         *view.View
 	plan      *node.Plan
+	undoes    bool
 	model     *quorumcheck.Cluster
 	witnesses quorumcheck.Witnesses
 	found     problem.Problems

@@ -16,7 +16,7 @@ import (
 // that loses quorum. With two_node, sbd also resets one that is left alone.
 func (c *planCheck) warnOfResets() {
 	witnesses := c.consequences(quorumcheck.StartsApart | quorumcheck.Unplaced | quorumcheck.UnreadRunning)
-	starved := lists.Filter(witnesses.Of(quorumcheck.LosesQuorum), func(w quorumcheck.Witness) bool { return !w.IsBrief }).Nodes()
+	starved := witnesses.Lasting().Nodes()
 	for _, w := range witnesses.Needing(quorumcheck.Warn) {
 		if len(w.Starting) > 0 { // the rollback of the start ends that second quorum
 			starved = lists.AppendNew(starved, lists.Without(w.Nodes, w.Starting)...)

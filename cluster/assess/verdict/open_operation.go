@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
@@ -46,7 +47,7 @@ func CheckOpenOperation(
 	acts := undoActs
 	var found problem.Problems
 	if undoes {
-		found = slices.Concat(splitbrain.CheckPlan(ctx, v, asSteps(rollback, nodes), nodes), pve.CheckRejoin(ctx, v, left, undoActs, nodes))
+		found = slices.Concat(splitbrain.CheckUndo(ctx, v, asSteps(rollback, nodes), nodes), pve.CheckRejoin(ctx, v, left, undoActs, nodes))
 	} else {
 		acts = append(view.StepActs(left), undoActs...)
 		found = slices.Concat(splitbrain.CheckReturnedNodes(v, left, o.ID), splitbrain.CheckPlan(ctx, v, withBegunSteps(left, o), nodes),
@@ -63,6 +64,7 @@ func CheckOpenOperation(
 		warnOfEarlyMembers(&left.Notes, v, rollback, undoActs)
 		warnOfUnreadVotes(&left.Notes, v, rollback, undoActs, "the rollback will")
 		pacemaker.WarnOfRestartedManager(&left.Notes, v, asSteps(rollback, nodes))
+		warnOfStrandedResources(ctx, &left.Notes, v, rollback, nodes)
 	} else {
 		warnOfUnreadVotes(&left.Notes, v, rollback, acts, "the remaining steps, or their rollback, will")
 	}
@@ -126,6 +128,33 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 					"if corosync exits while Pacemaker is running, the node may be fenced or reset")
 			}
 		}
+	}
+}
+
+// warnOfStrandedResources adds the harms of a rollback that stops Pacemaker on nodes which have got resources in the meantime.
+func warnOfStrandedResources(ctx context.Context, ps *problem.Problems, v *view.View, p *node.Plan, nodes map[string]node.Node) {
+	stop := risk.Stop{Purpose: risk.StayOff}
+	for _, n := range v.NodesIn(view.Member, view.Apart) {
+		was := p.Seen[n.Name].Baseline
+		stops := func(act node.Act) bool {
+			ops := act.OpsFor(n.Name)
+			return slices.Contains(act.Nodes, n.Name) && (op.Means(op.StopsPacemaker, ops...) || slices.Contains(ops, op.ResetUnit(pacemaker.Unit)))
+		}
+		isNew := was != nil && !slices.Contains(was.Running, pacemaker.Unit)
+		if isNew && n.IsRead() && pacemaker.Runs(n.Facts) && slices.ContainsFunc(view.UndoActs(p), stops) {
+			stop.Nodes = append(stop.Nodes, n.Name)
+		}
+	}
+
+	hasServices := func(name string) bool { return len(pacemaker.ServicesOn(v.Node(name))) > 0 }
+	if !slices.ContainsFunc(stop.Nodes, hasServices) {
+		return
+	}
+
+	j := judge{v: v, stop: stop, evidence: Evidence{Resources: pacemaker.ForecastStops(ctx, v, []risk.Stop{stop}, nodes)[0]}}
+	j.judgeResources()
+	for _, o := range j.Outages {
+		ps.Report(true, o.Problem)
 	}
 }
 

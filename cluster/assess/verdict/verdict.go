@@ -341,6 +341,9 @@ func (j *judge) checkPacemakerFencing(ps *problem.Problems, n *view.Node) {
 		pacemaker.CheckDisklessSBD(ps, j.v, n)
 	}
 	pacemaker.CheckCorosyncStop(ps, n)
+	if j.stop.Drains() {
+		pacemaker.WarnOfLostCorosync(ps, n, "a shutdown")
+	}
 
 	isInOwnMaintenanceMode := j.stop.KeepsResources && j.evidence.IsDuringRun
 	if !isInOwnMaintenanceMode {
@@ -434,10 +437,14 @@ func (j *judge) judgeResources() {
 	}
 
 	if j.v.QuorumState() == view.SplitBrain { // the forecast is that of one side, which takes the other for offline
+		addOutage := j.addOutage
+		if j.stop.Purpose == risk.StayOff { // the admin has chosen the side that is given up
+			addOutage = j.addHarmlessOutage
+		}
 		for _, n := range j.nodes {
 			pacemaker.WarnOfRivalFencing(&j.Warnings, j.v, n)
 			if ids := pacemaker.ServicesOn(n); len(ids) > 0 {
-				j.addHarmlessOutage(ids, problem.CodeResource, n.Name, howto.None,
+				addOutage(ids, problem.CodeResource, n.Name, howto.None,
 					"%s will stop on this node; the other side of the split brain is left as it is", problem.AndList(ids))
 			}
 		}

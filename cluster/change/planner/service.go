@@ -153,6 +153,9 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		p.Notes.Warn(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
 			"the cluster will not be quorate (%d of %d votes, %d required)%s",
 			onStarted.Votes, onStarted.Expected, onStarted.Quorum, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(members))))
+		for _, m := range stopped {
+			pacemaker.WarnOfLostCorosync(&p.Notes, v.Node(m.Name), "a start without quorum")
+		}
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
 		p.Notes.Warn(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
 			"corosync is running, but the cluster is not quorate (%d of %d votes present)%s",

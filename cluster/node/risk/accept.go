@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -83,6 +84,11 @@ func (l *Accepted) Missing(h problem.Harm) []string {
 		}
 	}
 	return missing
+}
+
+// Named returns the words that name a subject. Unlike a bare code, they also cover a harm that no plan has foreseen.
+func (l *Accepted) Named() []string {
+	return lists.Filter(l.words, func(word string) bool { return strings.Contains(word, ":") })
 }
 
 // Used returns the words that have covered something so far.

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -68,19 +69,16 @@ func (p *pacemaker) send(ctx context.Context, step node.Step, next Sender) error
 	return node.JoinErrors(err, send(rest))
 }
 
-// WarnOfUnjoined warns that a plan goes on to start Pacemaker without some of the nodes that it has started. The plan could not
-// know of them, and a new Pacemaker waits for its dc-deadtime before it fences.
-func (w *Watch) WarnOfUnjoined(missing []string) {
-	startsIt := func(s node.Step) bool { return slices.ContainsFunc(s.Do.Ops, startsPacemaker) }
-	if len(missing) == 0 || !slices.ContainsFunc(w.Entry.Plan.Steps, startsIt) {
-		return
+// MayFenceAtStart reports whether the plan starts a Pacemaker that may fence the nodes which have not joined.
+func (w *Watch) MayFenceAtStart(ctx context.Context) bool {
+	i := slices.IndexFunc(w.Entry.Plan.Steps, func(s node.Step) bool { return op.Means(op.StartsPacemaker, s.Do.Ops...) })
+	if i < 0 {
+		return false
 	}
 
-	var ps problem.Problems
-	ps.Warn(problem.CodeFence, "", howto.None,
-		"starting Pacemaker without %s; if fencing is enabled, it fences the nodes that have not joined",
-		problem.AndList(missing))
-	w.WarnOf("warning: ", ps)
+	read := func(_ string, n node.Node) (*node.Facts, error) { return n.Facts(ctx, nil) }
+	facts, _ := session.FromEachNode(ctx, w.Session, w.Entry.Plan.Steps[i].Do.Nodes, read) // Pacemaker starts only on those that answer
+	return !node.IsFencingDisabled(slices.Collect(maps.Values(facts)))
 }
 
 func startsPacemaker(o node.Op) bool { return op.Means(op.StartsPacemaker, o) }

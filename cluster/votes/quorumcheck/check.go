@@ -32,6 +32,18 @@ func (c *Cluster) After(p *node.Plan, acts ...node.Act) []votequorum.State {
 	return states
 }
 
+// LastQuorumStopped returns the nodes that have quorum and that acts stop, if no partition may have quorum afterwards.
+func (c *Cluster) LastQuorumStopped(p *node.Plan, acts ...node.Act) []string {
+	quorate := c.IDsOf(slices.Concat(c.QuoratePartitions()...))
+	for _, s := range c.After(p, acts...) {
+		stopped := lists.Without(quorate, lists.Filter(quorate, s.IsRunning))
+		if len(stopped) > 0 && !slices.ContainsFunc(s.Partitions(), s.HasQuorum) {
+			return c.NamesOf(stopped)
+		}
+	}
+	return nil
+}
+
 // ChangesVotes reports whether an act changes votes or membership. Even a stop can give quorum, by leaving a tie.
 func ChangesVotes(act node.Act) bool {
 	changesVotes := func(o node.Op) bool {

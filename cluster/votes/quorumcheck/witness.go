@@ -77,6 +77,11 @@ func (ws Witnesses) Forward() Witnesses {
 	return lists.Filter(ws, func(w Witness) bool { return !w.InRollback })
 }
 
+// Lasting returns the losses of quorum that outlast their act.
+func (ws Witnesses) Lasting() Witnesses {
+	return lists.Filter(ws, func(w Witness) bool { return w.Kind == LosesQuorum && !w.IsBrief })
+}
+
 // Nodes returns the Nodes of all witnesses.
 func (ws Witnesses) Nodes() []string {
 	var names []string

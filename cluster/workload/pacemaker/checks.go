@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
-	"clusterctl/internal/lists"
 )
 
 // resourcesOn returns the ids of the resources on a node for which is returns true. Fence devices
@@ -72,6 +71,16 @@ func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 		ps.Add(problem.CodeFence, n.Name,
 			howto.Step("Stop Pacemaker on the node first", view.CommandOnNode(n, "systemctl stop pacemaker")),
 			"the node would lose quorum while Pacemaker is running, and fencing may be enabled")
+	}
+}
+
+// WarnOfLostCorosync adds a harm for a node on which corosync has died under Pacemaker. Its resources keep running, and
+// nobody can list them. change is what would stop them.
+func WarnOfLostCorosync(ps *problem.Problems, n *view.Node, change string) {
+	if Runs(n.Facts) && !view.IsActive(n) {
+		ps.AddHarm(problem.CodePacemaker, []string{n.Name}, n.Name,
+			howto.If("To keep the resources running, start all nodes together", howto.Tool("start", "--all")),
+			"Pacemaker has lost corosync, so resources may still be running on the node; %s would stop them", change)
 	}
 }
 
@@ -158,15 +167,8 @@ func WarnOfGainedQuorum(ps *problem.Problems, v *view.View, members []node.Membe
 	}
 }
 
-// isFencingDisabled reports whether all nodes that have a CIB show that fencing is disabled in it.
-func isFencingDisabled(v *view.View) bool {
-	configured := lists.Filter(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB || Runs(f) })
-	mayFence := func(f *node.Facts) bool { return !f.HasStoredFencingOff && (f.Pacemaker == nil || f.Pacemaker.Fencing) }
-	return len(configured) > 0 && !slices.ContainsFunc(configured, mayFence)
-}
-
 func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
-	if isFencingDisabled(v) {
+	if node.IsFencingDisabled(v.ReachedFacts()) {
 		return
 	}
 

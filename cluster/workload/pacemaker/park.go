@@ -30,7 +30,7 @@ func CanChangeCIB(v *view.View, nodes []string) bool {
 func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	names := view.NamesOf(nodes)
 	if !CanChangeCIB(v, names) {
-		if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) && !isFencingDisabled(v) {
+		if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) && !node.IsFencingDisabled(v.ReachedFacts()) {
 			ps.AddHarm(problem.CodeFence, names, "", howto.If("To avoid this, start the cluster first", howto.Tool("start", "--all", "--wait")),
 				"cannot update the CIB because Pacemaker is not running on any other node; "+
 					"if fencing is enabled, Pacemaker will fence %s on startup",

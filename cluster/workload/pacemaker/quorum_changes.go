@@ -117,10 +117,15 @@ func nodesWith(acts []node.Act, meaning op.Flag) []string {
 // awaitedStarts returns the nodes that the plan starts before Pacemaker can miss them. There are none if Pacemaker is already
 // running in the partition, and the nodes do not join it.
 func awaitedStarts(v *view.View, p *node.Plan, w quorumcheck.Witness) []string {
+	stopped := nodesWith(view.StepActs(p), op.StopsCorosync|op.RestartsUnit|op.Reboots)
+	isStarted := func(name string) bool { // a rollback also starts the nodes that are running
+		return v.Node(name) == nil || !v.StateOf(v.Node(name)).IsInPartition() || slices.Contains(stopped, name)
+	}
+
 	var names []string
 	for _, s := range p.Steps[w.Act:] {
 		if op.HasEffect(s.Do.Ops, op.BeginsCorosync) {
-			names = append(names, s.Do.Nodes...)
+			names = append(names, lists.Filter(s.Do.Nodes, isStarted)...)
 		}
 	}
 

@@ -1,0 +1,92 @@
+package operation
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/operation/session"
+	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/quorumcheck"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+	"clusterctl/ssh"
+)
+
+// The admin has consented to the harms of a plan, but not to those of its rollback, nor to those that arise because the
+// cluster has changed since. So the executor holds what it foresees of each act against the accepted words.
+
+// checkConsent refuses a step with harms that the admin has not accepted.
+func (r *run) checkConsent(harms problem.Problems) error {
+	return r.refuseHarms(harms, func(words string) howto.Remedy {
+		if r.Entry.Plan.Pauses {
+			return howto.If("To continue anyway, run", howto.Tool("op", "resume", r.Entry.ID, "--accept", words))
+		}
+		return howto.If("To continue anyway, run the command again with --accept " + ssh.Quote(words))
+	})
+}
+
+// checkConsent refuses an undo act with harms that the admin has not accepted. The operation then stays open.
+func (rb *rollback) checkConsent(f forecast) error {
+	harms := f.loneStarts()
+	if losers := rb.losersOf(f); len(losers) > 0 {
+		harms.AddHarm(problem.CodeQuorum, losers, "", howto.None, "the rollback would take quorum away from %s", problem.NamesOrCount(losers))
+	}
+
+	return rb.run.refuseHarms(harms, func(words string) howto.Remedy {
+		return howto.If("To finish the rollback anyway, run", howto.Tool("op", "undo", rb.run.Entry.ID, "--accept", words))
+	})
+}
+
+// refuseHarms returns the harms that no accepted word covers, followed by the remedy that accepts them.
+func (r *run) refuseHarms(harms problem.Problems, howToAccept func(words string) howto.Remedy) error {
+	accepted := risk.NewAccepted(slices.Concat(r.Entry.Plan.Accepted, r.executor.Accept)...)
+	refusal := lists.Filter(harms, func(p problem.Problem) bool { return !accepted.CoversHarm(p.Harm) })
+	if len(refusal) == 0 {
+		return nil
+	}
+
+	for i := range refusal {
+		refusal[i].Severity = problem.Error
+	}
+	refusal.Add(problem.CodeNeedsAccept, "", howToAccept(strings.Join(refusal.AcceptWords(), ",")),
+		"the operation has stopped before a risk that has not been accepted")
+	return refusal
+}
+
+// loneStarts returns the harm of an act that starts nodes with a quorum of their own, if it does.
+func (f forecast) loneStarts() problem.Problems {
+	if starts := f.witnesses().LoneStarts(); len(starts) > 0 {
+		return problem.Problems{quorumcheck.LoneStartWarning(starts, howto.None)}
+	}
+	return nil
+}
+
+// losersOf returns the nodes that an undo act leaves without quorum. A command may take back what it has caused itself: the
+// quorum of a node that had none, and a split brain.
+func (rb *rollback) losersOf(f forecast) []string {
+	if rb.plan.StopsAll() || rb.run.hasChangedVotes && len(f.QuoratePartitions()) > 1 {
+		return nil
+	}
+
+	losers := slices.Concat(f.witnesses().Assuming(quorumcheck.Certain).Lasting().Nodes(), f.LastQuorumStopped(rb.plan, f.act))
+	return lists.Filter(lists.SortedSet(losers), func(name string) bool {
+		was := rb.plan.Seen[name]
+		isNew := was.Baseline != nil && !was.Baseline.IsInCluster
+		return !isNew && (was.Quorate || rb.run.IsReopened())
+	})
+}
+
+// checkUnjoined refuses to go on to the start of Pacemaker without some of the nodes that the plan has started, because
+// Pacemaker would fence them.
+func (r *run) checkUnjoined(ctx context.Context, missing []string) error {
+	if len(missing) == 0 || !r.work.MayFenceAtStart(ctx) {
+		return nil
+	}
+
+	var harms problem.Problems
+	harms.AddHarm(problem.CodeFence, missing, "", session.HowToFindCause(),
+		"if fencing is enabled, starting Pacemaker now would fence %s for not having joined (startup-fencing)", problem.AndList(missing))
+	return r.checkConsent(harms)
+}

@@ -1,0 +1,45 @@
+package sim_test
+
+import (
+	"slices"
+	"testing"
+
+	"clusterctl/cluster/problem"
+	"clusterctl/test/sim"
+)
+
+func TestARunStopsBeforeAHarmUntilThatIsAccepted(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		walk, word, again string
+		node              string // again changes whether it has quorum
+	}{
+		"a rollback starts a node that has quorum by itself": {
+			"two-nowait 434: interrupt 6; -H n2 apply n1 --yes; systemctl-stop n2; -H n2 op resume --yes", "second-quorum:n2", "op undo", "n2"},
+		"a rollback stops the last node that has quorum": {
+			"three-lms 10602: split n2 n3; -H n2 stop --all; interrupt 13; -H n1 start n1 n2; -H n1 op resume --yes", "quorum:n2", "op undo", "n2"},
+		"Pacemaker would fence a node that has not joined": {
+			"three-pacemaker 1: -H n1 stop --all; split n3; -H n1 start --all --yes", "fence:n3", "start --all", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			again := "; -H n2 " + tt.again + " --yes"
+			o := sim.RunWalk(t, parseWalk(t, tt.walk+again+again+" --accept "+tt.word), sim.WalkOptions{})
+			reportWalk(t, o)
+
+			steps := o.Steps[len(o.Steps)-3:]
+			for _, refused := range steps[:2] {
+				if !refused.Problems.HasCode(problem.CodeNeedsAccept, "") || !slices.Equal(refused.Problems.AcceptWords(), []string{tt.word}) {
+					t.Errorf("without consent: %v; want a request for %s", refused.Problems, tt.word)
+				}
+			}
+			if steps[2].Problems.HasCode(problem.CodeNeedsAccept, "") {
+				t.Errorf("with consent: %v", steps[2].Problems)
+			}
+
+			hasQuorum := func(s sim.WalkStep) bool { return s.Nodes[tt.node] != nil && s.Nodes[tt.node].Quorum.Quorate }
+			if tt.node != "" && hasQuorum(steps[1]) == hasQuorum(steps[2]) {
+				t.Errorf("the consent has not changed whether %s has quorum", tt.node)
+			}
+		})
+	}
+}
