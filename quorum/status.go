@@ -218,3 +218,9 @@ func (l *labelledValues) reportInvalid(label, value string) {
 		l.err = fmt.Errorf("the %q line has an invalid value: %q", label+":", value)
 	}
 }
+
+// Tally is what votequorum makes of a partition: the votes it holds, those expected, those needed, and whether it is quorate.
+type Tally struct {
+	Votes, Expected, Quorum int
+	Quorate                 bool
+}

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/node/script"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -173,7 +174,7 @@ func (c *cluster) findDeviceVoters(e *risk.Effects, f Failure, groups [][]*view.
 			}
 		}
 
-		isLargeEnough := isLMS || 2*len(group) >= len(c.conf.Nodes)
+		isLargeEnough := isLMS || votequorum.MayWinFFSplit(len(group), len(c.conf.Nodes))
 		if len(clients) > 0 && isLargeEnough {
 			contenders = append(contenders, contender{members: group, clients: clients})
 		}

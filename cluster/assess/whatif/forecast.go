@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/internal/howto"
@@ -254,7 +255,7 @@ func (c *cluster) findEffects(f Failure, known evidence, isArbiterLost bool) (si
 
 	sides = c.sides(&e, f, isArbiterLost)
 	if c.isUntouched(sides) {
-		if 2*view.MemberVotes(c.runtime.Quorum) <= c.conf.ExpectedVotes() { // without a majority, the members can disagree on quorum
+		if !votequorum.IsMajority(view.MemberVotes(c.runtime.Quorum), c.conf.ExpectedVotes()) { // the members can disagree on quorum
 			c.addUnknowns(&e, evidence{})
 		}
 		return sides, e

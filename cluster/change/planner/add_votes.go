@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
@@ -39,7 +40,7 @@ func (a *adding) howToAfford(n corosyncconf.Node) howto.Remedy {
 func (a *adding) startsWithVote(n corosyncconf.Node) bool {
 	conf := a.roll.conf.Config()
 	tally := a.roll.plannedTally()
-	keepsMajority := 2*tally.Votes > tally.Expected+n.Votes
+	keepsMajority := votequorum.IsMajority(tally.Votes, tally.Expected+n.Votes)
 	return breaksTiesOfMany(conf) && !canTie(conf) && n.Votes == 1 && keepsMajority
 }
 

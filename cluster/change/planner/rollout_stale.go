@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/corosyncconf"
 )
 
@@ -29,7 +30,8 @@ func (r *rollout) outlastStaleEntries(f *corosyncconf.File, removed int) error {
 
 	conf := f.Config()
 	tally := r.tallyWith(conf, r.members)
-	if 2*tally.Votes > tally.Expected+removed || !tally.Quorate || conf.Quorum.ExpectedVotes > 0 || conf.Quorum.Device != nil {
+	keepsMajority := votequorum.IsMajority(tally.Votes, tally.Expected+removed)
+	if keepsMajority || !tally.Quorate || conf.Quorum.ExpectedVotes > 0 || conf.Quorum.Device != nil {
 		return nil
 	}
 	r.hasPinnedVotes = true

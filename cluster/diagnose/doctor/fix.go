@@ -17,10 +17,10 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
-	"clusterctl/quorum"
 )
 
 // fix is what doctor --fix does about a cause. The zero fix does nothing.
@@ -278,7 +278,7 @@ func mayRun(ps *problem.Problems, conf corosyncconf.Config, away []string) {
 			have += n.Votes
 		}
 	}
-	if len(away) > 0 && have < quorum.Needed(all, 0, 0, false) {
+	if len(away) > 0 && !votequorum.IsMajority(have, all) {
 		remedy := howto.Join(
 			howto.Step(fmt.Sprintf("Bring %s back online, or make sure that corosync is not running on any offline node", problem.OrList(away))),
 			howto.If("If that is impossible, correct corosync.conf manually on one node"),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -201,7 +202,7 @@ func (a *analysis) explainWait(first *entry, end time.Time) *finding {
 func waitsWithMajority(e *entry) bool {
 	var votes, expected int
 	_, err := fmt.Sscanf(e.detail, "%d expected_votes: %d", &votes, &expected)
-	return err == nil && 2*votes > expected
+	return err == nil && votequorum.IsMajority(votes, expected)
 }
 
 // nameOthers names a few nodes, and counts more.

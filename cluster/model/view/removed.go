@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/votes/votequorum"
 )
 
 // HasSettledNodelist reports whether the nodelist is known to be current: the only quorate partition runs it, and no
@@ -46,9 +47,5 @@ func (v *View) mayGainOwnQuorum(f *node.Facts) bool {
 			votes += n.Votes
 		}
 	}
-	q := old.Quorum
-	if halfIsEnough := (q.TwoNode || q.AutoTieBreaker) && !q.WaitForAll; halfIsEnough {
-		return 2*votes >= old.ExpectedVotes()
-	}
-	return 2*votes > old.ExpectedVotes()
+	return votequorum.MayGainQuorum(old, votes)
 }

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/votes/quorumcheck"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
 )
 
@@ -123,14 +124,14 @@ func (v *View) HasUnreadableNode() bool {
 // mayCountVotes is false for a node whose corosync is still starting, or runs without a quorum provider.
 func mayCountVotes(n *Node) bool { return !n.IsRead() || n.Facts.NoAnswer() != nil }
 
-// mayHaveQuorum reports whether nodes have enough votes for quorum. Half is enough with two_node or a tie breaker.
+// mayHaveQuorum reports whether nodes have enough votes for quorum.
 func (v *View) mayHaveQuorum(nodes []*Node) bool {
 	conf := v.EffectiveConfig()
 	votes := conf.DeviceVotes()
 	for _, n := range nodes {
 		votes += n.Conf.Votes
 	}
-	return 2*votes >= conf.ExpectedVotes()
+	return votequorum.MayBeQuorum(votes, conf.ExpectedVotes())
 }
 
 // QuoratePartitions returns the partitions that have quorum. The nodes answer at different moments, so while the membership

@@ -3,6 +3,7 @@ package view
 import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/votes/quorumcheck"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 )
@@ -50,7 +51,7 @@ func WholeQuorum(c corosyncconf.Config) node.QuorumPoint {
 		votes += n.Votes
 	}
 	return node.QuorumPoint{Votes: votes, Expected: c.ExpectedVotes(),
-		Quorum: quorum.Needed(c.ExpectedVotes(), votes, len(c.Nodes), c.Quorum.TwoNode)}
+		Quorum: votequorum.Needed(c.ExpectedVotes(), votes, len(c.Nodes), c.Quorum.TwoNode)}
 }
 
 // NeedsEqualVotes reports whether nodes must come and go with their votes. Neither

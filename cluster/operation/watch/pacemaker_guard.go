@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/poll"
@@ -206,7 +207,7 @@ func hasMajority(s quorum.Status) bool {
 	for _, m := range s.Members {
 		votes += m.Votes
 	}
-	return s.Quorate && len(s.Members) > 1 && 2*votes > s.Expected
+	return s.Quorate && len(s.Members) > 1 && votequorum.IsMajority(votes, s.Expected)
 }
 
 // refusal returns why Pacemaker must not start on a node now, or nil.

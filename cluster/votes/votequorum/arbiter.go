@@ -113,7 +113,9 @@ func (s State) withoutArbiter(ballots []ballot) State {
 // nodes. Which of several wins depends on heuristics and timing. But a partition that has the vote keeps it as long as it
 // neither splits nor grows, unless another one has more connected nodes.
 func (s State) ffsplitWinners(ballots []ballot) []ballot {
-	eligible := lists.Filter(ballots, func(b ballot) bool { return 2*len(b.members) >= len(s.machine(b.clients[0]).loaded.conf.Nodes) })
+	eligible := lists.Filter(ballots, func(b ballot) bool {
+		return MayWinFFSplit(len(b.members), len(s.machine(b.clients[0]).loaded.conf.Nodes))
+	})
 	for _, b := range eligible {
 		if b.hasVote && slices.Equal(b.members, s.Members(b.members[0])) && !b.isOutnumberedIn(eligible) {
 			return []ballot{b}

@@ -117,10 +117,7 @@ func (d *daemon) quorumFor(c count, expected int) (needed, total int) {
 		total += d.deviceVotes
 		voters++
 	}
-	if d.twoNode && voters <= 2 {
-		return 1, total
-	}
-	return max(expected, total)/2 + 1, total
+	return Needed(expected, total, voters, d.twoNode), total
 }
 
 // recalculate is recalculate_quorum.

@@ -1,0 +1,31 @@
+package votequorum
+
+import "clusterctl/corosyncconf"
+
+// This file has the rules that compare votes, for the model itself and for questions that need no State.
+
+// Needed returns the votes that quorum requires if so many are expected, and so many voters have total votes.
+// It is calculate_quorum. corosync keeps the result in eight bits, so it is wrong there from 510 votes on.
+func Needed(expected, total, voters int, twoNode bool) int {
+	if twoNode && voters <= 2 {
+		return 1
+	}
+	return max(expected, total)/2 + 1
+}
+
+// IsMajority reports whether votes give quorum without the help of two_node or a tie breaker.
+func IsMajority(votes, expected int) bool { return votes >= Needed(expected, 0, 0, false) }
+
+// MayBeQuorum reports whether votes give quorum under any rules. Half is enough with two_node or a tie breaker.
+func MayBeQuorum(votes, expected int) bool { return 2*votes >= expected }
+
+// MayGainQuorum reports whether nodes with so many votes may get quorum when they start with conf, without the others.
+func MayGainQuorum(conf corosyncconf.Config, votes int) bool {
+	if q := conf.Quorum; (q.TwoNode || q.AutoTieBreaker) && !q.WaitForAll {
+		return MayBeQuorum(votes, conf.ExpectedVotes())
+	}
+	return IsMajority(votes, conf.ExpectedVotes())
+}
+
+// MayWinFFSplit reports whether an ffsplit arbiter considers a partition with so many of the listed nodes (qnetd-algo-ffsplit.c).
+func MayWinFFSplit(members, listed int) bool { return 2*members >= listed }
