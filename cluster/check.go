@@ -26,7 +26,7 @@ func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s netcheck.Sp
 		return nil, err
 	}
 
-	end = c.startReading(fmt.Sprintf("measure the network for about %s", check.Time().Round(time.Second)+time.Second))
+	end = c.reporter().Reading(fmt.Sprintf("measure the network for about %s", check.Time().Round(time.Second)+time.Second))
 	err = check.Measure(ctx, nodes, p)
 	end(err)
 	if err != nil {

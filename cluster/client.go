@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
@@ -32,9 +33,8 @@ type Client struct {
 	Approve func(ctx context.Context, t *Task) (bool, error)
 	// Execute, if set, carries out new plans in place of an Executor.
 	Execute func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error
-	// Report receives the progress. If it is nil, nothing is reported. Steps that only
-	// read are reported only if it also has the method Reading(what string) (end func(error)).
-	Report operation.Reporter
+	// Report receives the progress. If it is nil, nothing is reported.
+	Report progress.Reporter
 	// Complete completes the commands in warnings. It may be nil.
 	Complete howto.CompleteCommand
 	// Reached is called with the address at which a node was reached. It may be nil.
@@ -184,12 +184,9 @@ func (c *Client) connectToMachines(
 
 func (c *Client) start(what string) (end func(error)) { return c.reporter().Start(what) }
 
-func (c *Client) reporter() operation.Reporter {
-	if c.Report == nil {
-		return silentReporter{}
-	}
-	return c.Report
-}
+func (c *Client) reporter() progress.Reporter { return progress.OrSilent(c.Report) }
+
+func (c *Client) warnText(text string) { c.reporter().Warn(text, howto.None) }
 
 // warn reports a problem that does not end the task.
 func (c *Client) warn(p problem.Problem) {
@@ -197,7 +194,7 @@ func (c *Client) warn(p problem.Problem) {
 		p = problem.Problems{p}.WithCommands(c.Complete)[0]
 	}
 	finding := problem.Problem{Node: p.Node, Message: p.Message}
-	howto.Warn(c.reporter(), "warning: "+finding.String(), p.Remedy)
+	c.reporter().Warn("warning: "+finding.String(), p.Remedy)
 }
 
 // reportUndone passes the warnings that name an undone part of the job to LeftUndone.
@@ -206,12 +203,6 @@ func (c *Client) reportUndone(warnings problem.Problems) {
 		c.LeftUndone(undone)
 	}
 }
-
-// silentReporter reports nothing.
-type silentReporter struct{}
-
-func (silentReporter) Start(string) func(error) { return func(error) {} }
-func (silentReporter) Warn(string)              {}
 
 func (c *Client) noteReached(name, address string) {
 	if c.Reached != nil && address != "" {

@@ -168,7 +168,7 @@ func (c *Client) forecastApply(ctx context.Context, seeds []node.PlanNode, s App
 		File: s.File, Accept: c.Accept,
 		Options:   desired.Options{Prune: s.Prune, Restart: s.Restart, KeepResources: s.KeepResources, NoOutage: s.NoOutage},
 		CheckOnly: s.CheckOnly, PrepareFirst: c.PrepareFirst,
-		Connector: c.Connector, Reading: c.startReading, Reached: c.noteReached,
+		Connector: c.Connector, Reading: c.reporter().Reading, Reached: c.noteReached,
 	})
 }
 

@@ -10,13 +10,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/progresstest"
 )
-
-// keptWarnings is a Reporter that keeps the warnings.
-type keptWarnings struct{ texts []string }
-
-func (*keptWarnings) Start(string) func(error) { return func(error) {} }
-func (k *keptWarnings) Warn(text string)       { k.texts = append(k.texts, text) }
 
 func changeToken(t *testing.T, w *clustertest.World, c *cluster.Client) *cluster.Task {
 	t.Helper()
@@ -39,10 +34,10 @@ func TestTheViewOfATaskIsTheClusterBeforeTheChange(t *testing.T) {
 func TestAClientCompletesTheCommandsOfItsExecutor(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	w.Machine("n2").MissEnd = true
-	report := &keptWarnings{}
+	var warnings []string
 	complete := func(howto.CommandLine) howto.CommandLine { return howto.CommandLine{Script: "COMPLETED"} }
-	changeToken(t, w, &cluster.Client{Report: report, Complete: complete})
-	if text := strings.Join(report.texts, "\n"); !strings.Contains(text, "later: COMPLETED") {
+	changeToken(t, w, &cluster.Client{Report: progresstest.Warnings(&warnings), Complete: complete})
+	if text := strings.Join(warnings, "\n"); !strings.Contains(text, "later: COMPLETED") {
 		t.Errorf("warnings: %q", text)
 	}
 }

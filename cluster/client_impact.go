@@ -30,7 +30,7 @@ func (c *Client) listImpact(ctx context.Context, t *Task, old *view.View) {
 		return
 	}
 
-	end := c.startReading("check what is still down")
+	end := c.reporter().Reading("check what is still down")
 	after := c.readImpact(ctx, t.Plan, old)
 	end(nil)
 

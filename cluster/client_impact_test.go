@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/progresstest"
 )
 
 func TestAChangeEndsWithWhatIsStillDown(t *testing.T) {
@@ -20,8 +21,8 @@ func TestAChangeEndsWithWhatIsStillDown(t *testing.T) {
 			}
 			w.Lose("n2", "n3")
 
-			var warnings clustertest.Warnings
-			c := &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}, Report: &warnings}
+			var warnings []string
+			c := &cluster.Client{Connector: &connect.Connector{Connect: w.Admin.Connect}, Report: progresstest.Warnings(&warnings)}
 			if _, err := c.Expected(t.Context(), fromN1, 1); err != nil {
 				t.Fatal(err)
 			}

@@ -44,7 +44,7 @@ func (c *Client) checkPlan(ctx context.Context, t *Task, nodes map[string]node.N
 	}
 
 	t.forecastArrival(ctx, nodes)
-	if err := verdict.Enforce(ctx, t.View, t.Plan, nodes, risk.NewAccepted(c.Accept...), c.reporter().Warn); err != nil {
+	if err := verdict.Enforce(ctx, t.View, t.Plan, nodes, risk.NewAccepted(c.Accept...), c.warnText); err != nil {
 		return err
 	}
 	if t.risksDatabase { // last, because the checks go by the planner's first step

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/progresstest"
 )
 
 // powerOffRig is a simulated cluster that records the timers that its nodes are given. It runs none of them.
@@ -37,7 +38,7 @@ type powerOffRig struct {
 func newPowerOffRig(t *testing.T) *powerOffRig {
 	r := &powerOffRig{timers: map[string][]string{}, breaks: map[string]int{}}
 	r.world, r.Client = runningCluster(t)
-	r.world.Trouble, r.Report = nil, r
+	r.world.Trouble, r.Report = nil, progresstest.Lines{OnWarn: r.keepWarning}
 	r.Execute = func(context.Context, *node.Plan, map[string]node.Node) error { return nil }
 	r.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 		if target.Name == r.hanging {
@@ -50,9 +51,7 @@ func newPowerOffRig(t *testing.T) *powerOffRig {
 	return r
 }
 
-func (*powerOffRig) Start(string) func(error) { return func(error) {} }
-
-func (r *powerOffRig) Warn(text string) {
+func (r *powerOffRig) keepWarning(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.warnings += text + "\n"

@@ -135,7 +135,7 @@ func (c *Client) newPlace(read queue.Reader) *queue.Place {
 		Deadline: time.Now().Add(c.LockTimeout),
 		Read:     read,
 		Close:    connect.CloseAll,
-		Notify:   c.reporter().Warn,
+		Notify:   c.warnText,
 	}
 }
 

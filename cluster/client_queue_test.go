@@ -21,6 +21,7 @@ import (
 	"clusterctl/ssh"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
+	"clusterctl/test/progresstest"
 )
 
 // hold takes the lock of a machine for another run, which ends after a while.
@@ -110,8 +111,8 @@ func TestARunDoesNotTakeItsOwnPreparationForAnotherRun(t *testing.T) {
 			}
 			return nil
 		}
-		var said clustertest.Warnings
-		c.Report = &said
+		var said []string
+		c.Report = progresstest.Warnings(&said)
 		start := time.Now()
 		if _, err := c.Create(t.Context(), createSpec("n1", "n2")); err == nil || time.Since(start) >= c.LockTimeout {
 			t.Errorf("after %s: %v; %q", time.Since(start), err, said)
@@ -250,8 +251,8 @@ func TestTasksOnBareMachinesWait(t *testing.T) {
 	} {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			w, c := newBareWorld("n1", "n2")
-			var said clustertest.Warnings
-			c.Report = &said
+			var said []string
+			c.Report = progresstest.Warnings(&said)
 			hold(t, w.World, "n2", 10*time.Second)
 			if _, err := call(t.Context(), c); !problem.ProblemsOf(err).HasCode(problem.CodeHeld, "n2") {
 				t.Fatalf("without a timeout: %v", err)

@@ -76,7 +76,7 @@ func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []plan
 		if err == nil || len(all) == 0 {
 			return err
 		}
-		c.reporter().Warn("warning: " + err.Error())
+		c.warnText("warning: " + err.Error())
 		return nil
 	})
 	return all, err
@@ -88,7 +88,7 @@ func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []stat
 		c.warnOfSplitBrain(v)
 		c.warnOfUnknown(v)
 		if links, err = status.Links(ctx, v, nodes); err != nil {
-			c.reporter().Warn("warning: cannot read link latency and MTU: " + err.Error())
+			c.warnText("warning: cannot read link latency and MTU: " + err.Error())
 		}
 		return nil
 	})
@@ -108,7 +108,7 @@ func (c *Client) DeviceStatus(ctx context.Context, seeds []node.PlanNode) (s *st
 
 // read connects to the cluster and calls ask, as one step that is reported as what.
 func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, ask func(*view.View, map[string]node.Node) error) error {
-	end := c.startReading(what)
+	end := c.reporter().Reading(what)
 	v, nodes, err := c.Connector.ReadCluster(ctx, seeds)
 	if err == nil {
 		defer connect.CloseAll(nodes)
@@ -120,14 +120,6 @@ func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, a
 		c.warn(problem.New(problem.Warning, problem.CodeTimeout, "", howto.None, "the result may be incomplete: %v", context.Cause(ctx)))
 	}
 	return err
-}
-
-// startReading reports a step that only reads: see Client.Report.
-func (c *Client) startReading(what string) (end func(error)) {
-	if r, ok := c.Report.(interface{ Reading(what string) func(error) }); ok {
-		return r.Reading(what)
-	}
-	return func(error) {}
 }
 
 // withCommands completes the commands in the remedies of problems.

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
 )
 
@@ -244,7 +245,7 @@ func (c *Client) executor() *operation.Executor {
 const lookTime = 5 * time.Second
 
 // NewExecutor returns an Executor for the person and the machine that run this program.
-func NewExecutor(c *connect.Connector, report operation.Reporter) *operation.Executor {
+func NewExecutor(c *connect.Connector, report progress.Reporter) *operation.Executor {
 	x := &operation.Executor{Connect: c.Node, Report: report, User: "unknown", Recheck: verdict.Recheck}
 	x.LookAround = func(ctx context.Context, p *node.Plan) []*node.Facts {
 		v, nodes, _ := c.ReadClusterWithin(ctx, p.Nodes, lookTime) // without a view, the nodes stay unread

@@ -18,6 +18,7 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
+	"clusterctl/test/progresstest"
 )
 
 func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
@@ -65,19 +66,14 @@ func TestStartDoesNotFailForANodeThatItWasNotToStart(t *testing.T) {
 	}
 }
 
-// atStep is a Reporter that does something when a step begins.
-type atStep struct {
-	what string
-	do   func()
-}
-
-func (atStep) Warn(string) {}
-
-func (a atStep) Start(what string) func(error) {
-	if what == a.what {
-		a.do()
-	}
-	return func(error) {}
+// atStep returns a Reporter that does something when a step begins.
+func atStep(step string, do func()) progresstest.Lines {
+	return progresstest.Lines{OnStart: func(what string) func(error) {
+		if what == step {
+			do()
+		}
+		return func(error) {}
+	}}
 }
 
 func TestStartOfAllWaitsForQuorumWhereAllRunWithoutIt(t *testing.T) {
@@ -91,7 +87,7 @@ func TestStartOfAllWaitsForQuorumWhereAllRunWithoutIt(t *testing.T) {
 			w.Settle()
 		}
 		plug(false)
-		c.Report = atStep{"wait for the cluster to become quorate", func() { plug(comesBack) }}
+		c.Report = atStep("wait for the cluster to become quorate", func() { plug(comesBack) })
 		c.Approve = func(_ context.Context, task *cluster.Task) (bool, error) {
 			for _, s := range task.Plan.Steps {
 				s.Do.Postcondition.Deadline = time.Millisecond

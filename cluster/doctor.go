@@ -166,7 +166,7 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (_ *examina
 	e := &examination{client: *c}
 	e.client.Connector = conn
 
-	end := c.startReading("examine the nodes")
+	end := c.reporter().Reading("examine the nodes")
 	e.view, e.nodes, err = conn.ReadCluster(ctx, seeds)
 	end(err)
 	if err != nil {
@@ -184,7 +184,7 @@ func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 	options := e.client.forecastOptions()
 	e.causes = doctor.WithoutAccepted(e.causes, options.Accepted)
 
-	end := e.client.startReading("forecast failures")
+	end := e.client.reporter().Reading("forecast failures")
 	outlook := doctor.ForecastFailures(ctx, e.view, e.nodes, e.causes, options)
 	end(context.Cause(ctx))
 

@@ -17,7 +17,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/remote"
-	"clusterctl/cluster/operation"
+	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -93,9 +93,9 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 		if err != nil {
 			return nil, err
 		}
-		c.reporter().Warn(d.Announcement())
+		c.warnText(d.Announcement())
 		if c.SkipFenceTest && len(d.Fenced) > 0 {
-			c.reporter().Warn("the fence devices were not tested")
+			c.warnText("the fence devices were not tested")
 		}
 
 		w = d.NewWatch(ctx, nodes)
@@ -124,12 +124,12 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 
 // stepTimer notes when the first step of a plan has ended. Closing the journal takes some time more.
 type stepTimer struct {
-	operation.Reporter
+	progress.Reporter
 	firstEnd time.Time
 }
 
-func (s *stepTimer) Start(what string) func(error) {
-	end := s.Reporter.Start(what)
+func (s *stepTimer) StartStep(step node.Step, _ bool) func(error) {
+	end := s.Start(step.What)
 	return func(err error) {
 		s.firstEnd = cmp.Or(s.firstEnd, time.Now())
 		end(err)
@@ -236,7 +236,7 @@ func (c *Client) awaitRecovery(ctx context.Context, w *drill.Watch) (remaining p
 		what = "wait for " + problem.AndList(w.Fenced) + " to boot and the cluster to recover"
 	}
 	if len(w.LeftOff) > 0 {
-		c.reporter().Warn("fenced nodes are not restarted automatically in this cluster; power on " + problem.AndList(w.LeftOff) + " now")
+		c.warnText("fenced nodes are not restarted automatically in this cluster; power on " + problem.AndList(w.LeftOff) + " now")
 	}
 
 	end := c.start(what)

@@ -13,7 +13,7 @@ import (
 
 // Events reports what has happened in the cluster of the seeds. It fails if no node's log can be read.
 func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s events.Spec) (*events.History, error) {
-	end := c.startReading("read the logs")
+	end := c.reporter().Reading("read the logs")
 	v, nodes, err := c.Connector.Fresh().ReadClusterEvenIfBroken(ctx, seeds)
 	var h *events.History
 	if err == nil {

@@ -62,7 +62,7 @@ func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode
 	c.warnOfSplitBrain(t.View)
 	for _, n := range t.View.Nodes {
 		if n.Facts == nil {
-			c.reporter().Warn("warning: " + n.Name + " is unreachable, so its invitations will remain open until they expire")
+			c.warnText("warning: " + n.Name + " is unreachable, so its invitations will remain open until they expire")
 		}
 	}
 	all, err := invite.List(ctx, nodes, forNode)

@@ -25,7 +25,7 @@ func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.W
 		r.Operations = v.Operations()
 		r.Status.Problems = c.withCommands(r.Status.Problems)
 		if r.Links, err = measureLinks(ctx, v, nodes); err != nil {
-			c.reporter().Warn("warning: " + err.Error())
+			c.warnText("warning: " + err.Error())
 		}
 		return nil
 	})

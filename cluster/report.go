@@ -40,7 +40,7 @@ func (c *Client) MakeReport(ctx context.Context, seeds []node.PlanNode, s Report
 	c.warnOfSplitBrain(e.view)
 
 	outlook := e.forecastFailures(ctx)
-	end := c.startReading("read the logs")
+	end := c.reporter().Reading("read the logs")
 	f := e.findings(ctx, s, outlook)
 	err = context.Cause(ctx)
 	end(err)
@@ -66,7 +66,7 @@ func (c *Client) MakeReportFromFiles(ctx context.Context, files events.Files, s 
 
 func (c *Client) renderReport(f report.Findings, anonymize bool) (*ReportPage, error) {
 	for _, text := range f.Missing {
-		c.reporter().Warn("warning: the report is incomplete: " + text)
+		c.warnText("warning: the report is incomplete: " + text)
 	}
 
 	r, err := report.New(f, anonymize)

@@ -8,17 +8,8 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
-	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/problem"
 )
-
-// A WaitReporter is a Reporter that also receives what a step waits for, if that takes
-// long: what must happen on which nodes, and the time limit.
-type WaitReporter interface {
-	Reporter
-	// Wait explains the step that was started last.
-	Wait(what string)
-}
 
 // waiting are the nodes that a step waits for.
 type waiting struct {
@@ -47,23 +38,6 @@ func (r *run) explainStep(limit time.Duration, step node.Step, nodes []string) (
 		}
 		return ""
 	})
-}
-
-// Reporter receives the progress of an operation.
-type Reporter interface {
-	// Start reports that something begins. The function that it returns reports the
-	// end.
-	Start(what string) (end func(error))
-	// Warn reports something that the admin should read.
-	Warn(text string)
-}
-
-// A StepReporter is a Reporter that receives the steps of a plan as such, so that it can show their phases.
-type StepReporter interface {
-	Reporter
-	// StartStep is called in place of Start for each step, and for the undo of each step. What and Phase
-	// are worded for the progress. A phase is over when its last step has ended, or when one has failed.
-	StartStep(step node.Step, isLastOfPhase bool) (end func(error))
 }
 
 func isLastOfPhase(steps []node.Step, i int) bool {
@@ -98,9 +72,3 @@ func withTitle(step node.Step) node.Step {
 	}
 	return step
 }
-
-// The session looks for these methods.
-var (
-	_ session.WaitReporter = WaitReporter(nil)
-	_ session.StepReporter = StepReporter(nil)
-)

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/operation/watch"
 	"clusterctl/cluster/problem"
@@ -22,7 +23,7 @@ type Executor struct {
 	// Connect connects to a node again after its connection was lost.
 	Connect func(ctx context.Context, n node.PlanNode) (node.Node, error)
 	// Report receives progress and warnings. If it is nil, nothing is reported.
-	Report Reporter
+	Report progress.Reporter
 	// Complete completes the commands in warnings. It may be nil.
 	Complete howto.CompleteCommand
 	// User and Host are the person and the machine that run clusterctl. The lock

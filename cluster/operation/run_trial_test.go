@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
+	"clusterctl/test/progresstest"
 )
 
 func TestATrialWaitsForTheNetworkButRepeatsNoRefusedLogin(t *testing.T) {
@@ -80,16 +81,11 @@ func (n lateBond) RunScript(context.Context, ssh.Command) ([]byte, error) {
 	return []byte(out + "end 0 0\n\n"), nil
 }
 
-type warnings []string
-
-func (w *warnings) Start(string) func(error) { return func(error) {} }
-func (w *warnings) Warn(text string)         { *w = append(*w, text) }
-
 func TestATrialWarnsOfANewBondThatStaysDegraded(t *testing.T) {
 	for delay, want := range map[time.Duration]int{3 * time.Second: 0, time.Hour: 1} {
 		synctest.Test(t, func(t *testing.T) {
-			var warned warnings
-			r, _, confirm := trialRun(&Executor{Report: &warned}, lateBond{until: time.Now().Add(delay)})
+			var warned []string
+			r, _, confirm := trialRun(&Executor{Report: progresstest.Warnings(&warned)}, lateBond{until: time.Now().Add(delay)})
 			err := r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{confirm}, nil)
 			if err != nil || len(warned) != want || want > 0 && !strings.Contains(warned[0], "n1: bond bond0 has no link on eno1") {
 				t.Errorf("a port that needs %s: warnings %q, error %v", delay, warned, err)
@@ -107,8 +103,8 @@ func (unreadableBond) RunScript(context.Context, ssh.Command) ([]byte, error) {
 
 func TestATrialWarnsOfANewBondThatCannotBeRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var warned warnings
-		r, _, confirm := trialRun(&Executor{Report: &warned}, unreadableBond{})
+		var warned []string
+		r, _, confirm := trialRun(&Executor{Report: progresstest.Warnings(&warned)}, unreadableBond{})
 		if err := r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{confirm}, nil); err != nil || len(warned) != 1 {
 			t.Errorf("warnings %q, error %v", warned, err)
 		}

@@ -78,14 +78,8 @@ func withTurn(s node.Step, text string) string {
 	return s.Turn + ": " + text
 }
 
-func (r *reporter) Warn(text string) {
-	if !r.showsSteps {
-		text = foldNodeLines(text)
-	}
-	r.p.Warn(text)
-}
-
-func (r *reporter) WarnWithRemedy(text string, remedy howto.Remedy) {
+// Warn shows a warning, with its remedy below it.
+func (r *reporter) Warn(text string, remedy howto.Remedy) {
 	if !r.showsSteps {
 		text = foldNodeLines(text)
 	}

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
+	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
@@ -103,7 +104,7 @@ func resumesSteps(t *cluster.Task) bool {
 }
 
 // checkAgainst compares the flags with the hooks of the steps that are left.
-func (h *hookFlags) checkAgainst(t *cluster.Task, report operation.Reporter) error {
+func (h *hookFlags) checkAgainst(t *cluster.Task, report progress.Reporter) error {
 	for _, moment := range []string{upgrade.BeforeEach, upgrade.AfterEach} {
 		isPlanned := slices.ContainsFunc(t.Plan.Steps, func(s node.Step) bool { return s.Hook == moment })
 		switch isGiven := h.command(moment) != ""; {
@@ -116,14 +117,14 @@ func (h *hookFlags) checkAgainst(t *cluster.Task, report operation.Reporter) err
 				),
 			}
 		case isGiven && !isPlanned:
-			report.Warn(fmt.Sprintf("warning: ignoring --%s: none of the remaining steps uses this hook", moment))
+			report.Warn(fmt.Sprintf("warning: ignoring --%s: none of the remaining steps uses this hook", moment), howto.None)
 		}
 	}
 	return nil
 }
 
 // run runs the command of a moment. Its output is shown when it has ended, so that it does not break the progress.
-func (h *hookFlags) run(ctx context.Context, report operation.Reporter, moment, name string) error {
+func (h *hookFlags) run(ctx context.Context, report progress.Reporter, moment, name string) error {
 	if h.command(moment) == "" {
 		return nil
 	}
@@ -135,7 +136,7 @@ func (h *hookFlags) run(ctx context.Context, report operation.Reporter, moment, 
 	text := strings.TrimRight(string(output), "\n")
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // it may leave a process behind
 		if text != "" {
-			report.Warn(cli.Lines(text))
+			report.Warn(cli.Lines(text), howto.None)
 		}
 		return nil
 	}

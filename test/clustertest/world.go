@@ -204,9 +204,3 @@ func (w *World) WriteConf(text string, names ...string) {
 		w.Machine(n).SetFile(node.ConfPath, text)
 	}
 }
-
-// Warnings are what an operation warned of.
-type Warnings []string
-
-func (*Warnings) Start(string) func(error) { return func(error) {} }
-func (w *Warnings) Warn(text string)       { *w = append(*w, text) }

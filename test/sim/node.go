@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/operation"
+	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/quorum"
@@ -37,8 +37,8 @@ type Admin struct {
 	conns  []*conn
 	saw    map[string]truth // each machine as it was when the admin last read its facts, unless a step has run since
 
-	report   operation.Reporter // receives the progress of operations; may be nil
-	examines bool               // the facts have the symptoms that doctor reads
+	report   progress.Reporter // receives the progress of operations; may be nil
+	examines bool              // the facts have the symptoms that doctor reads
 }
 
 // Admin returns an admin. The number tells admins apart.

@@ -11,6 +11,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/test/progresstest"
 )
 
 // A transcript receives what clusterctl tells the admins of a schedule.
@@ -35,7 +37,7 @@ func (t *transcript) countOpen(what string, change int) {
 	t.open[what] += change
 }
 
-// Start is for operation.Reporter.
+// Start is for progress.Reporter.
 func (t *transcript) Start(what string) func(error) {
 	t.countOpen(what, 1)
 	return func(err error) {
@@ -48,7 +50,7 @@ func (t *transcript) Start(what string) func(error) {
 	}
 }
 
-// StartStep is for operation.StepReporter.
+// StartStep is for progress.Reporter.
 func (t *transcript) StartStep(step node.Step, isLastOfPhase bool) func(error) {
 	if isLastOfPhase {
 		t.add("phase: %s %s %s", step.Turn, step.Phase, step.CommitPoint)
@@ -56,11 +58,19 @@ func (t *transcript) StartStep(step node.Step, isLastOfPhase bool) func(error) {
 	return t.Start(step.What)
 }
 
-// Wait is for operation.WaitReporter.
+// Wait is for progress.Reporter.
 func (t *transcript) Wait(what string) { t.add("wait: %s", what) }
 
-// Warn is for operation.Reporter.
-func (t *transcript) Warn(text string) { t.add("warning: %s", text) }
+// Warn is for progress.Reporter.
+func (t *transcript) Warn(text string, remedy howto.Remedy) {
+	progresstest.Lines{OnWarn: func(line string) { t.add("warning: %s", line) }}.Warn(text, remedy)
+}
+
+// Reading is for progress.Reporter.
+func (t *transcript) Reading(string) func(error) { return func(error) {} }
+
+// ShowsLogs is for progress.Reporter.
+func (t *transcript) ShowsLogs() bool { return true }
 
 func (t *transcript) addResult(err error) {
 	t.add("result: %T %s", err, operation.CommitPointOf(err))

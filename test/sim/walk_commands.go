@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
+	"clusterctl/test/progresstest"
 )
 
 // commandKind is a command of clusterctl that a Walk can run.
@@ -140,7 +141,8 @@ func (w *walker) runCommand(ctx context.Context, c *invocation) problem.Problems
 	c.w, c.client = w, admin.newClient()
 	c.client.Overwrite, c.client.Accept = c.has("--force"), c.accepted
 	c.client.SkipReachTest = false
-	c.client.Approve, c.client.Report, admin.report = c.approve, c, c
+	admin.report = progresstest.Warnings(&c.warnings)
+	c.client.Approve, c.client.Report = c.approve, admin.report
 	answerScripts(c.client.Connector, answerForecastScripts)
 
 	if !c.kind.isQuery {
@@ -274,12 +276,6 @@ func (c *invocation) heeded() problem.Problems {
 		return !c.isScript() || p.Harm != "" || p.Code == problem.CodeQuorum && c.has("--force")
 	})
 }
-
-// Start is for operation.Reporter.
-func (c *invocation) Start(string) func(error) { return func(error) {} }
-
-// Warn is for operation.Reporter.
-func (c *invocation) Warn(text string) { c.warnings = append(c.warnings, text) }
 
 func (w *walker) logResult(c *invocation, err error) {
 	for _, p := range c.said {
@@ -457,7 +453,7 @@ func runResume(ctx context.Context, c *invocation) error {
 func runFix(ctx context.Context, c *invocation) error {
 	left, err := c.client.Fix(ctx, c.seeds(), cluster.FixHooks{})
 	if len(left) > 0 {
-		c.Warn(left[0].Message)
+		c.warnings = append(c.warnings, left[0].Message)
 	}
 	return err
 }

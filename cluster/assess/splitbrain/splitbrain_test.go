@@ -21,6 +21,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/progresstest"
 	"clusterctl/test/sim"
 )
 
@@ -28,7 +29,7 @@ import (
 type site struct {
 	*clustertest.World
 	client   *cluster.Client
-	warnings clustertest.Warnings
+	warnings []string
 }
 
 // onCluster runs a test on a healthy cluster.
@@ -36,7 +37,7 @@ func onCluster(t *testing.T, nodes int, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{World: clustertest.Running(t, nodes, nodes+1, nil)}
 		s.Trouble = nil
-		s.client = &cluster.Client{Connector: &connect.Connector{Connect: s.Admin.Connect}, Report: &s.warnings}
+		s.client = &cluster.Client{Connector: &connect.Connector{Connect: s.Admin.Connect}, Report: progresstest.Warnings(&s.warnings)}
 		test(t, s)
 	})
 }

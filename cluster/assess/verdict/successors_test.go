@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/progresstest"
 )
 
 // database is promoted on n1.
@@ -37,9 +38,11 @@ func (s *site) lagsFor(db resource, step string, d time.Duration) {
 // waitLog keeps what a run says that it waits for.
 type waitLog struct{ waits []string }
 
-func (*waitLog) Start(string) func(error) { return func(error) {} }
-func (l *waitLog) Warn(text string)       { l.waits = append(l.waits, text) }
-func (l *waitLog) Wait(text string)       { l.waits = append(l.waits, text) }
+func (l *waitLog) reporter() progresstest.Lines {
+	lines := progresstest.Warnings(&l.waits)
+	lines.OnWait = lines.OnWarn
+	return lines
+}
 
 func TestARollingRunWaitsUntilTheStandbyHasCaughtUp(t *testing.T) {
 	// On three nodes the run waits before n3, which is the only successor meanwhile.
@@ -55,7 +58,7 @@ func TestARollingRunWaitsUntilTheStandbyHasCaughtUp(t *testing.T) {
 				}
 			})
 			c := s.client(nil)
-			c.Report = log
+			c.Report = log.reporter()
 			if task, err := c.Reboot(t.Context(), seeds, upgrade.Spec{All: true}); err != nil || !task.Done {
 				t.Fatal(err)
 			}
@@ -107,7 +110,7 @@ func TestARollbackWaitsForASuccessorToo(t *testing.T) {
 		change := clustertest.SetPath(t, "totem.link_mode", "active")
 		change.Restart = true
 		c := s.client(nil)
-		c.Report = log
+		c.Report = log.reporter()
 		_, err := c.ChangeConf(t.Context(), seeds, change)
 		if _, isUndone := errors.AsType[*operation.UndoneError](err); !isUndone {
 			t.Error(err)
@@ -196,7 +199,7 @@ func TestForceDoesNotEndTheWaitForAnotherResource(t *testing.T) {
 		s, log := newSite(t, 2).withPacemaker(t, db, lone), &waitLog{}
 		s.lagsFor(db, "pace-2", 10*time.Minute)
 		c := s.client(nil)
-		c.Report = log
+		c.Report = log.reporter()
 		if task, err := c.Reboot(t.Context(), seeds, upgrade.Spec{All: true, Force: true}); err != nil || !task.Done {
 			t.Fatal(err)
 		}

@@ -11,13 +11,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/test/progresstest"
 )
-
-// warnings is a reporter that keeps them.
-type warnings []string
-
-func (*warnings) Start(string) func(error) { return func(error) {} }
-func (w *warnings) Warn(text string)       { *w = append(*w, text) }
 
 func TestAcceptCoversWhatItNamesAndNeverLostQuorum(t *testing.T) {
 	for _, tt := range []struct {
@@ -32,9 +27,9 @@ func TestAcceptCoversWhatItNamesAndNeverLostQuorum(t *testing.T) {
 	} {
 		s := newSite(t, 3).withPacemaker(t)
 		bindApp(s)
-		var warned warnings
+		var warned []string
 		c := s.client()
-		c.Accept, c.Report = []string{tt.given}, &warned
+		c.Accept, c.Report = []string{tt.given}, progresstest.Warnings(&warned)
 		f, err := c.WhatIf(t.Context(), seeds, cluster.FailureSpec{Failure: strings.Fields(tt.failure)})
 		if err != nil {
 			t.Fatal(err)
@@ -83,9 +78,9 @@ func TestTheWordForAPinDoesNotHideAFault(t *testing.T) {
 func TestADrillMayStopAnAcceptedResourceButNeedsFencing(t *testing.T) {
 	s := newSite(t, 3).withPacemaker(t)
 	bindApp(s)
-	var announced warnings
+	var announced []string
 	c := s.client()
-	c.Accept, c.Report = []string{"resource:app", "cannot-fence"}, &announced
+	c.Accept, c.Report = []string{"resource:app", "cannot-fence"}, progresstest.Warnings(&announced)
 	c.Approve = func(context.Context, *cluster.Task) (bool, error) { return false, nil }
 	spec := cluster.DrillSpec{Failure: []string{"node", "n2"}}
 	if _, err := c.Drill(t.Context(), seeds, spec); err != nil {

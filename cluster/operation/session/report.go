@@ -11,57 +11,23 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// Reporter is operation.Reporter.
-type Reporter interface {
-	Start(what string) (end func(error))
-	Warn(text string)
-}
-
-// The methods that a Reporter may have in addition.
-type (
-	// WaitReporter is operation.WaitReporter.
-	WaitReporter interface{ Wait(what string) }
-	// StepReporter is operation.StepReporter.
-	StepReporter interface {
-		StartStep(step node.Step, isLastOfPhase bool) (end func(error))
-	}
-	logReporter interface{ ShowsLogs() bool }
-)
-
 // Report reports that what begins. The function that it returns reports the end.
-func (s *Session) Report(what string) func(error) {
-	if s.options.Report == nil {
-		return func(error) {}
-	}
-	return s.options.Report.Start(what)
-}
+func (s *Session) Report(what string) func(error) { return s.options.Report.Start(what) }
 
 // ReportStep reports that a step begins. The function that it returns reports the end.
 func (s *Session) ReportStep(step node.Step, isLastOfPhase bool) func(error) {
-	if report, ok := s.options.Report.(StepReporter); ok {
-		return report.StartStep(step, isLastOfPhase)
-	}
-	return s.Report(step.What)
+	return s.options.Report.StartStep(step, isLastOfPhase)
 }
 
 // ShowsLogs reports whether errors should include the logs of the nodes.
-func (s *Session) ShowsLogs() bool {
-	report, canAsk := s.options.Report.(logReporter)
-	return !canAsk || report.ShowsLogs()
-}
+func (s *Session) ShowsLogs() bool { return s.options.Report.ShowsLogs() }
 
 // Warn reports a warning.
-func (s *Session) Warn(text string) {
-	if s.options.Report != nil {
-		s.options.Report.Warn(text)
-	}
-}
+func (s *Session) Warn(text string) { s.WarnWithRemedy(text, howto.None) }
 
 // WarnWithRemedy reports a warning, and what to do about it. The remedy may contain commands.
 func (s *Session) WarnWithRemedy(text string, remedy howto.Remedy) {
-	if s.options.Report != nil {
-		howto.Warn(s.options.Report, text, remedy.Completed(s.options.Complete))
-	}
+	s.options.Report.Warn(text, remedy.Completed(s.options.Complete))
 }
 
 // WarnOf reports each problem in err as a warning that begins with head.
@@ -87,13 +53,9 @@ const longWait = 2 * time.Second
 // ExplainWait reports what is waited for, unless the wait ends soon. limit is how long it
 // may take. The caller calls stop when it ends.
 func (s *Session) ExplainWait(limit time.Duration, what func() string) (stop func()) {
-	report, ok := s.options.Report.(WaitReporter)
-	if !ok {
-		return func() {}
-	}
 	timer := time.AfterFunc(longWait, func() {
 		if text := what(); text != "" {
-			report.Wait(fmt.Sprintf("%s (timeout %s)", text, op.ShortDuration(limit)))
+			s.options.Report.Wait(fmt.Sprintf("%s (timeout %s)", text, op.ShortDuration(limit)))
 		}
 	})
 	return func() { timer.Stop() }
@@ -106,14 +68,13 @@ func (s *Session) ExplainChanges() func(awaited string) {
 	s.awaited.Store("")
 
 	return func(awaited string) {
-		report, ok := s.options.Report.(WaitReporter)
-		if !ok || time.Since(began) <= longWait {
+		if time.Since(began) <= longWait {
 			return
 		}
 
 		previous := s.awaited.Swap(awaited)
 		if previous != awaited {
-			report.Wait("waiting " + awaited)
+			s.options.Report.Wait("waiting " + awaited)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/operation/progress"
 	"clusterctl/internal/howto"
 )
 
@@ -19,7 +20,7 @@ import (
 type Options struct {
 	Connect     func(ctx context.Context, n node.PlanNode) (node.Node, error)
 	IsMachineOf func(name string, f *node.Facts) bool // whether a machine is the node that the plan means by name
-	Report      Reporter
+	Report      progress.Reporter
 	Complete    howto.CompleteCommand
 	User, Host  string
 	Grace       time.Duration
@@ -44,6 +45,7 @@ type Session struct {
 
 // New returns a session that begins with these connections. The caller closes it.
 func New(e node.Entry, nodes map[string]node.Node, options Options) *Session {
+	options.Report = progress.OrSilent(options.Report)
 	s := &Session{Entry: e, options: options, nodes: map[string]node.Node{}}
 	maps.Copy(s.nodes, nodes)
 	return s

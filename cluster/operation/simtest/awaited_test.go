@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/internal/lists"
 	"clusterctl/quorum"
+	"clusterctl/test/progresstest"
 )
 
 // withoutN3 is a node whose corosync never sees n3.
@@ -33,9 +34,6 @@ type waitingLines struct {
 	lines []string
 }
 
-func (*waitingLines) Start(string) func(error) { return func(error) {} }
-func (*waitingLines) Warn(string)              {}
-
 func (w *waitingLines) Wait(line string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -51,7 +49,7 @@ func TestAWaitAndItsTimeoutNameTheMissingMember(t *testing.T) {
 			}
 		}
 		report, nodes := &waitingLines{}, w.Nodes()
-		x.Report, nodes["n1"] = report, withoutN3{nodes["n1"]}
+		x.Report, nodes["n1"] = progresstest.Lines{OnWait: report.Wait}, withoutN3{nodes["n1"]}
 
 		err := x.Run(t.Context(), p, nodes)
 		if err == nil || !strings.Contains(err.Error(), "n1: timed out after ") || !strings.Contains(err.Error(), "waiting for n3 to join") {

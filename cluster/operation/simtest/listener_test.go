@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/test/progresstest"
 	"clusterctl/test/tally"
 )
 
@@ -30,12 +31,15 @@ func (l *listener) add(topic, text string) {
 	l.answers.Add(topic, text)
 }
 
-func (l *listener) Start(what string) func(error) {
-	return func(err error) { l.add(map[bool]string{true: "done", false: "failed"}[err == nil], what) }
+func (l *listener) reporter() progresstest.Lines {
+	return progresstest.Lines{
+		OnStart: func(what string) func(error) {
+			return func(err error) { l.add(map[bool]string{true: "done", false: "failed"}[err == nil], what) }
+		},
+		OnWait: func(what string) { l.add("wait", what) },
+		OnWarn: func(text string) { l.add("warning", text) },
+	}
 }
-
-func (l *listener) Warn(text string) { l.add("warning", text) }
-func (l *listener) Wait(what string) { l.add("wait", what) }
 
 // listen counts the result of a run, and the simulated time that it takes.
 func (l *listener) listen(run func() error) error {

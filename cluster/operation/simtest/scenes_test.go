@@ -223,7 +223,7 @@ func (s *stage) play(t *testing.T, steps []node.Step, ending string, objection e
 		plan.Pacemaker = f.Pacemaker.Baseline()
 	}
 	x := operation.Executor{
-		Report: s, User: "root", Host: "admin",
+		Report: s.reporter(), User: "root", Host: "admin",
 		Connect: func(_ context.Context, n node.PlanNode) (node.Node, error) {
 			s.add("call", "connect")
 			return s.nodes()[n.Name], nil

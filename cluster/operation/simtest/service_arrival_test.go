@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
+	"clusterctl/test/progresstest"
 )
 
 // arrivalStory is a Pacemaker whose resources run on n3 until n1 comes into service.
@@ -64,7 +65,7 @@ func (n storyNode) Do(ctx context.Context, id string, note node.Note, ops []node
 }
 
 // runArrival runs a plan that consists of one Op on n1, and has no wait of its own.
-func runArrival(t *testing.T, o node.Op, movesNothing bool, story *arrivalStory) (clustertest.Warnings, error) {
+func runArrival(t *testing.T, o node.Op, movesNothing bool, story *arrivalStory) ([]string, error) {
 	t.Helper()
 	w := clustertest.WithPacemaker(t, 3, 3)
 	v := w.View(t)
@@ -83,9 +84,9 @@ func runArrival(t *testing.T, o node.Op, movesNothing bool, story *arrivalStory)
 	for name, n := range nodes {
 		nodes[name] = storyNode{pacedNode{Node: n, look: story.look}, story}
 	}
-	var warnings clustertest.Warnings
+	var warnings []string
 	x := w.Executor()
-	x.Report = &warnings
+	x.Report = progresstest.Warnings(&warnings)
 	x.Grace = 30 * time.Second
 	err = x.Run(t.Context(), p, nodes)
 	return warnings, err

@@ -178,7 +178,7 @@ func (ill *illness) strike(t *testing.T, w *clustertest.World, command sim.Comma
 		}
 		return illNode{n, ill}, nil
 	}}
-	x := &operation.Executor{Connect: connector.Connect, Report: ill, User: "root", Host: "admin", Grace: 5 * time.Second}
+	x := &operation.Executor{Connect: connector.Connect, Report: ill.reporter(), User: "root", Host: "admin", Grace: 5 * time.Second}
 	hasRun := false
 	execute := func(ctx context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		hasRun = true

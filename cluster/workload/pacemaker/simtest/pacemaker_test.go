@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
+	"clusterctl/test/progresstest"
 )
 
 func TestPacemakerRunsOnNewNodesAndHasTheClustersConfiguration(t *testing.T) {
@@ -96,9 +97,9 @@ func TestANodeLeavesAlsoWherePacemakerDoesNotForgetIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var told clustertest.Warnings
+	var told []string
 	x := w.Executor()
-	x.Report = &told
+	x.Report = progresstest.Warnings(&told)
 	if err := x.Run(t.Context(), p, w.Nodes()); err != nil {
 		t.Fatal(err)
 	}

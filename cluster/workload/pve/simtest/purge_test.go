@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
+	"clusterctl/test/progresstest"
 )
 
 // shared are files in /etc/pve that name n3, and what is left of them without it.
@@ -305,9 +306,9 @@ func TestPurgeRefusesWhatHasChanged(t *testing.T) {
 				t.Fatal(err)
 			}
 			change(w)
-			var told clustertest.Warnings
+			var told []string
 			x := w.Executor()
-			x.Report = &told
+			x.Report = progresstest.Warnings(&told)
 			if err := x.Run(t.Context(), p, w.Nodes()); err != nil {
 				t.Fatal(err)
 			}
