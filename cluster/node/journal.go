@@ -27,12 +27,8 @@ type Entry struct {
 	encoded []byte // the entry as JSON, which is the same for all nodes
 }
 
-// JournalSchema is the first format of entries, which every clusterctl reads. The executor writes a newer one.
-const JournalSchema = 1
-
-// UnmarshalJSON reads an entry. If a newer clusterctl wrote the entry, it reads
-// only the schema, the id, the user and the host, because the other fields may mean
-// something else.
+// UnmarshalJSON reads an entry, and converts that of an older clusterctl. If a newer one wrote the entry, it reads
+// only the schema, the id, the user and the host, because the other fields may mean something else.
 func (e *Entry) UnmarshalJSON(text []byte) error {
 	var head struct {
 		Schema         int
@@ -49,7 +45,17 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 		return nil
 	}
 	type entry Entry // without this method
-	return json.Unmarshal(text, (*entry)(e))
+	if err := json.Unmarshal(text, (*entry)(e)); err != nil || e.Plan == nil {
+		return err
+	}
+
+	for i, step := range e.Plan.Steps {
+		e.Plan.Steps[i].Do.Ops = op.Modernize(step.Do.Ops)
+		for j, act := range step.Undo {
+			step.Undo[j].Ops = op.Modernize(act.Ops)
+		}
+	}
+	return nil
 }
 
 // Encode stores the entry as JSON. The entry must not change any more.

@@ -54,15 +54,9 @@ func releasedOp(t *testing.T, journal, word string) node.Op {
 	return node.Op{}
 }
 
-func TestTheEarlyStartOfAnOlderJournalStartsNoPacemaker(t *testing.T) {
-	if got := changesBy(t, releasedOp(t, "add.json", "member"), "corosync"); got != "" {
-		t.Errorf("systemd is asked to %q", got)
-	}
-}
-
 func TestTheLeaveOfAnOlderJournalWaitsUntilCorosyncHasStopped(t *testing.T) {
 	const want = "-q --no-reload disable corosync\nstop corosync\n"
-	if got := changesBy(t, releasedOp(t, "delnode.json", "leave"), "corosync"); got != want {
+	if got := changesBy(t, releasedOp(t, "delnode.json", "off"), "corosync"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -389,9 +389,6 @@ func (sh *shell) opRestoreFile(o node.Op) error {
 }
 
 func (sh *shell) opStartUnit(o node.Op) error {
-	if op.IsSkippedStart(o) {
-		return nil
-	}
 	return sh.startUnit(o.Unit)
 }
 

@@ -60,9 +60,7 @@ func eventOf(o Op) event {
 
 	switch o.Kind {
 	case KindStartUnit:
-		if !IsSkippedStart(o) {
-			return event{subject: unit, verb: "to start"}
-		}
+		return event{subject: unit, verb: "to start"}
 	case KindStopUnit, KindStopHAService, KindUnregisterDevice:
 		return event{subject: unit, verb: "to stop"}
 	case KindRestartUnit:

@@ -1,11 +1,27 @@
 package op
 
+import (
+	"slices"
+	"strings"
+)
+
 // JournalSchema is the schema in which clusterctl writes entries of the journal, and the newest one that it reads.
 // Raise it whenever an older clusterctl would accept a new plan, but carry it out wrongly.
 //
 // A plan of schema 2 relies on the executor to hold Pacemaker back until its node has joined the others.
 // A plan of schema 3 may transfer files, lines and lists to a Proxmox VE cluster, which older scripts would skip.
 const JournalSchema = 3
+
+// Modernize returns the Ops of an older journal as this release would write them. It leaves newer ones as they are.
+func Modernize(ops []Op) []Op {
+	for i, o := range ops {
+		if others, isLeave := strings.CutPrefix(o.Name, "leave"); isLeave && o.Kind == KindStopUnit {
+			ops[i].Name = "off" + others
+		}
+	}
+	// Such a start was left to a later step, which starts the unit too.
+	return slices.DeleteFunc(ops, func(o Op) bool { return o.Kind == KindStartUnit && o.Name == "member" })
+}
 
 // ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes.
 const ParkedSection = "clusterctl_parked"

@@ -109,9 +109,6 @@ func TraitsOf(ops ...Op) Traits {
 // flags returns the flags of the operation's kind, and those that follow from its other fields.
 func (o Op) flags() Flag {
 	flags := kinds[o.Kind].flags
-	if IsSkippedStart(o) {
-		return 0
-	}
 	switch {
 	case o.Unit == "pacemaker" && flags&StartsUnit != 0:
 		flags |= StartsPacemaker | JoinsFirst

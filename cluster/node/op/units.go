@@ -28,9 +28,6 @@ var unitKinds = table{
 // StartUnit starts the unit.
 func StartUnit(unit string) Op { return Op{Kind: KindStartUnit, Unit: unit} }
 
-// IsSkippedStart reports whether the Op is a start of older journals that does nothing. They start the unit in a later step.
-func IsSkippedStart(o Op) bool { return o.Kind == KindStartUnit && o.Name == "member" }
-
 // StopUnit stops the unit. It does not wait for a stop of Pacemaker or corosync that has stalled: see script/stalls.sh.
 func StopUnit(unit string) Op { return Op{Kind: KindStopUnit, Unit: unit} }
 
@@ -52,7 +49,7 @@ func StopIdlePacemaker() Op { return Op{Kind: KindStopUnit, Unit: "pacemaker", N
 // UnitsDisabledBy returns the units whose start at boot a stop disables.
 func UnitsDisabledBy(o Op) []string {
 	how, others, _ := strings.Cut(o.Name, " ")
-	if how != "off" && how != "leave" { // older journals have the latter
+	if how != "off" {
 		return nil
 	}
 	return append([]string{o.Unit}, strings.Fields(others)...)

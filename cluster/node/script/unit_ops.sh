@@ -27,8 +27,8 @@ stop_unit() { # UNIT [idle]: see stop_pacemaker
   fi
 }
 
-op_start() { # the name "member" is in older journals, in which a later step starts the unit too
-  [ "$name" = member ] || start_when_stopped "$unit"
+op_start() {
+  start_when_stopped "$unit"
 }
 
 start_when_stopped() { # UNIT
@@ -60,7 +60,7 @@ op_stop() {
   fi
   read -r -a words <<<"$name"
   case ${words[0]-} in
-  off | leave) stop_and_disable "$unit" "${words[@]:1}" ;; # older journals have "leave"
+  off) stop_and_disable "$unit" "${words[@]:1}" ;;
   kill) kill_corosync ;;
   *) stop_unit "$unit" "${words[0]-}" ;;
   esac

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -39,7 +40,7 @@ func TestAReleasedJournalIsReadInFull(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(decode[any](t, written), decode[any](t, read)); diff != "" {
+			if diff := cmp.Diff(decode[any](t, modernized(written)), decode[any](t, read)); diff != "" {
 				t.Errorf("what is lost or added (-written +read):\n%s", diff)
 			}
 
@@ -50,6 +51,13 @@ func TestAReleasedJournalIsReadInFull(t *testing.T) {
 			}
 		})
 	}
+}
+
+// modernized returns the text of a journal with the only changes that reading may make.
+func modernized(written []byte) []byte {
+	earlyStart := regexp.MustCompile(`,\s*\{\s*"kind":\s*"start",\s*"unit":\s*"pacemaker",\s*"name":\s*"member"\s*\}`)
+	leave := regexp.MustCompile(`("name":\s*")leave`)
+	return leave.ReplaceAll(earlyStart.ReplaceAll(written, nil), []byte("${1}off"))
 }
 
 func decode[T any](t *testing.T, text []byte) (value T) {
