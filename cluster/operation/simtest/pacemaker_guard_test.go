@@ -38,6 +38,7 @@ func planOf(w *clustertest.World, steps ...node.Step) *node.Plan {
 		p.Nodes = append(p.Nodes, node.PlanNode{Name: f.Node, Addresses: []string{f.Node}})
 	}
 	p.RecordPreconditions(facts...)
+	p.Accepted = []string{string(problem.CodeSecondQuorum)} // without wait_for_all, each of two nodes has quorum as soon as it starts
 	return p
 }
 

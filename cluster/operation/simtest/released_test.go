@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -40,7 +41,7 @@ func TestAReleasedJournalIsReadInFull(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(decode[any](t, modernized(written)), decode[any](t, read)); diff != "" {
+			if diff := cmp.Diff(decode[any](t, modernized(written)), decode[any](t, read), parsedRemedies); diff != "" {
 				t.Errorf("what is lost or added (-written +read):\n%s", diff)
 			}
 
@@ -53,7 +54,17 @@ func TestAReleasedJournalIsReadInFull(t *testing.T) {
 	}
 }
 
-// modernized returns the text of a journal with the only changes that reading may make.
+// parsedRemedies ignores the steps that a note gets if the journal has only the text of its remedy.
+var parsedRemedies = cmp.FilterPath(func(path cmp.Path) bool {
+	entry, isEntry := path.Last().(cmp.MapIndex)
+	if !isEntry || entry.Key().String() != "steps" || !strings.Contains(path.GoString(), `["notes"]`) {
+		return false
+	}
+	written, _ := entry.Values()
+	return !written.IsValid()
+}, cmp.Ignore())
+
+// modernized returns the text of a journal with its Ops as op.Modernize leaves them.
 func modernized(written []byte) []byte {
 	earlyStart := regexp.MustCompile(`,\s*\{\s*"kind":\s*"start",\s*"unit":\s*"pacemaker",\s*"name":\s*"member"\s*\}`)
 	leave := regexp.MustCompile(`("name":\s*")leave`)
