@@ -39,13 +39,13 @@ func TestNodeRenameWithFencing(t *testing.T) {
 	}
 	run("killed and undone", func(s *site.Site) {
 		before := s.On("n1", configuration)
-		s.KillAt("n3", "do pace-3", "rename", "n3", "db3", "--yes")
+		s.KillAt("n3", "do pace-3", "rename", "n3", "db3", "--yes", acceptDB)
 		s.Shows(cli.ExitOK, "op", "undo", "--yes")
 		s.HasOutput("n1", configuration, strings.Join(strings.Fields(before), " "))
 		s.HasOutput("n3", "uname -n; crm_node -n; crm_resource --wait; ls /run/note-*", "n3 n3 /run/note-app /run/note-db")
 	})
 	run("killed and resumed", func(s *site.Site) {
-		s.KillAt("n3", "do stop-3", "rename", "n3", "db3", "--yes")
+		s.KillAt("n3", "do stop-3", "rename", "n3", "db3", "--yes", acceptDB)
 		s.Shows(cli.ExitOK, "op", "resume")
 		s.HasOutput("n3", "uname -n; crm_node -n; crm_resource --wait; ls /run/note-*", "db3 db3 /run/note-app /run/note-db")
 		s.HasOutput("n1", "crm_attribute --type nodes --node db3 --name rack --query --quiet", "7")
@@ -96,7 +96,7 @@ func TestNodeRenameSearchesAndProves(t *testing.T) {
 	s.On("n3", "crm_resource --resource fence --set-parameter pcmk_host_list --parameter-value 'n1 n2 n3'\n"+namesInFiles)
 	refusal := s.Shows(cli.ExitFailed, "rename", "n3", "db3", "--yes")
 	s.Mentions(refusal, "name-in-use:/etc/fstab", "name-in-use:/etc/exports", "name-in-use:/srv/app.conf", "name-at-boot:/usr/local/bin/setup")
-	if strings.Count(refusal.Err, "add --accept ") != 4 || strings.Contains(refusal.Err, "hunter2") {
+	if strings.Count(refusal.Err, "name-in-use:")+strings.Count(refusal.Err, "name-at-boot:") != 4 || strings.Contains(refusal.Err, "hunter2") {
 		t.Errorf("it says too much:\n%s", refusal.Err)
 	}
 
@@ -106,7 +106,7 @@ func TestNodeRenameSearchesAndProves(t *testing.T) {
 	if out, err := dryRun.CombinedOutput(); err != nil || !strings.Contains(string(out), "--accept typo does not match any reported risk") {
 		t.Errorf("%v:\n%s", err, out)
 	}
-	rename := []string{"rename", "n3", "db3", "--yes", "--accept", "name-in-use:/srv/app.conf"}
+	rename := []string{"rename", "n3", "db3", "--yes", "--accept", "name-in-use:/srv/app.conf", acceptDB}
 	failed := s.Shows(cli.ExitFailed, rename...)
 	failed.Err = strings.ToLower(failed.Err) // Pacemaker 3 starts its reasons with a capital letter
 	s.Mentions(failed, "the start operation for app failed on db3 (not configured)")

@@ -94,9 +94,9 @@ echo hookscript: shared:snippets/hook >>`+file)
 		s.startContainer("n1", "--mp0 /srv/data,mp=/data")
 		bindMount := obstacle{name: "a bind mount", ours: "uses local path /srv/data", proxmoxVEs: "local bind mount"}
 		refuses(s.pveSite, bindMount, "pct migrate 200 n2 --restart")
-		s.Mentions(s.run(cli.ExitUsage, "drain", "n1", "--with-local-disks"), "--yes")
+		s.Mentions(s.run(cli.ExitFailed, "--yes", "drain", "n1", "--with-local-disks"), "--accept guests:ct:200")
 		s.Mentions(s.run(cli.ExitFailed, "drain", "n1", "--with-local-disks", "--no-outage"), "ct:200 cannot be migrated")
-		s.Mentions(s.run(cli.ExitOK, "--yes", "drain", "n1", "--with-local-disks"),
+		s.Mentions(s.run(cli.ExitOK, "drain", "n1", "--with-local-disks", "--accept", "guests:ct:200"),
 			"local disks will be copied", "vm:100 is migrating to n2 (1 of 1)")
 		s.keptRunning("n2", s.vms[100])
 		s.On("n1", "lxc-info -Hs 200 | grep -q STOPPED")
