@@ -43,7 +43,9 @@ const onlyKnownKeys = "known"
 // dialAddress connects to dest, which is one of the target's addresses, and logs in.
 func (d *Dialer) dialAddress(ctx context.Context, t *targetDial, dest string) (client *Client, failure *DialError) {
 	name := t.Name
-	e, err := d.endpointOf(dest, false)
+	var e Endpoint
+	var err error
+	pauseTimeout(ctx, func() { e, err = d.endpointOf(dest, false) }) // ssh -G waits for its turn, and has its own limit
 	if t.MovedTo.IsValid() {
 		d.closeJumpsAt(e)
 	}

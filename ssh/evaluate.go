@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/user"
@@ -20,7 +21,7 @@ import (
 	"clusterctl/internal/howto"
 )
 
-// maxEvaluations is how many `ssh -G` run at a time. Hundreds at once starve each other until they time out.
+// maxEvaluations is how many `ssh -G` run at a time. Hundreds at once would starve each other.
 const maxEvaluations = 32
 
 // evaluation is what ssh(1) makes of the configuration for one destination.
@@ -82,7 +83,17 @@ func (d *Dialer) printedSettings(s *settings) (string, error) {
 	cmd.WaitDelay = time.Second // for what a Match exec has left running
 	var message bytes.Buffer
 	cmd.Stderr = &message
-	out, err := cmd.Output()
+	stdout, err := cmd.StdoutPipe() // unlike with Output, WaitDelay does not cut this short on a busy machine
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return "", err
+	}
+	out, readErr := io.ReadAll(stdout)
+	if err = cmd.Wait(); err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		err = readErr
+	}
 	if ctx.Err() != nil {
 		return "", fmt.Errorf("%s: %w", s.unsupported, context.Cause(ctx))
 	}

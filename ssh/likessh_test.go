@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	gossh "golang.org/x/crypto/ssh"
 
@@ -110,6 +111,15 @@ func TestSSHReadsAllFiles(t *testing.T) {
 	write(t, first, "Host n2\nPort 1\n")
 	config := b.config(t, "config", "Match exec true\nPort {other}")
 	if got, err := b.byDialer(t, ssh.Options{ConfigFiles: []string{first, config}}); got != "other" {
+		t.Errorf("logged in to %q: %v", got, err)
+	}
+}
+
+// The output of ssh counts even if its pipes stay open, as they also seem to on a busy machine.
+func TestAMatchExecMayLeaveAProcessRunning(t *testing.T) {
+	b := newSideBySide(t, sshtest.Config{})
+	config := b.config(t, "config", "Match exec \"while test -d {dir}; do sleep 1; done &\"\nPort {other}")
+	if got, err := b.byDialer(t, ssh.Options{ConfigFiles: []string{config}, ConnectTimeout: time.Minute}); got != "other" {
 		t.Errorf("logged in to %q: %v", got, err)
 	}
 }
