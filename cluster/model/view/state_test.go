@@ -165,7 +165,7 @@ func TestQuorumIsNotForcedBesideANodeThatIsUp(t *testing.T) {
 			v := a.viewOf(t, 6, "n4", "n5", "n6") // n3 could not have quorum by itself
 			var remedies problem.Problems
 			for _, c := range clustertest.Diagnose(v) {
-				remedies = append(remedies, problem.Problem{Remedy: howto.Say(c.Remedy)})
+				remedies = append(remedies, problem.Problem{Remedy: c.Steps})
 			}
 			isUp := a.state == view.Apart || a.state == view.Unreadable
 			if advises(remedies, "-H n1 expected") == isUp {

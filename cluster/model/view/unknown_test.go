@@ -40,7 +40,7 @@ func TestASlowNodeIsUnknownAndNotDead(t *testing.T) {
 			_, conf := dryrun.ChangeConf(planner.ConfSpec{Text: v.Conf.Bytes()}, v)
 			found := map[string]problem.Problems{"status": s.Problems, "conf set": problem.ProblemsOf(conf)}
 			for _, c := range clustertest.Diagnose(v) {
-				found["doctor"] = append(found["doctor"], problem.Problem{Code: c.Code, Node: c.Node, Message: c.Message, Remedy: howto.Say(c.Remedy)})
+				found["doctor"] = append(found["doctor"], problem.Problem{Code: c.Code, Node: c.Node, Message: c.Message, Remedy: c.Steps})
 			}
 			if len(slow) == 3 {
 				_, restart := dryrun.Restart(planner.ServiceSpec{All: true}, v)
