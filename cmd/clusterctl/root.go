@@ -141,8 +141,9 @@ Pacemaker, Proxmox VE and plain corosync.
 
 A change that fails is rolled back, and a change that would cause a loss of
 quorum is refused. If clusterctl is interrupted, any administrator can finish or
-undo the change later with the op command. Offline nodes do not receive a
-change; a warning lists them.`,
+undo the change later with the op command. A node that misses a change is locked
+out until start or conf sync brings it back. Any other harm that clusterctl
+foresees needs your consent (--accept).`,
 		Example: `  # create a three-node cluster
   clusterctl create prod n1 n2 n3 --link 10.0.0.0/24
   # show the status, from any machine that can reach one of the nodes
