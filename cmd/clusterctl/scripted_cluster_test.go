@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -43,15 +44,23 @@ func newScriptedCluster(t *testing.T, size int, quorum string, install ...func(*
 
 func (s *scriptedCluster) run(line string) (code int, output string) {
 	s.t.Helper()
+	out := tempFile(s.t)
+	code = s.runWith(nil, out, line)
+	output = contents(s.t, out)
+	s.t.Logf("$ clusterctl %s\n%sexit code %d", line, output, code)
+	return code, output
+}
+
+func (s *scriptedCluster) runWith(in, out *os.File, line string) (code int) {
 	args := strings.Fields("-F /dev/null --ssh false --timeout 20s " + line)
 	if !strings.HasPrefix(line, "create") {
 		args = append(args, "-H", "n1")
 	}
 
-	out, admin := tempFile(s.t), s.Admin(1)
+	admin := s.Admin(1)
 	variables := map[string]string{"XDG_CONFIG_HOME": s.t.TempDir()}
-	code = Run(s.t.Context(), Env{
-		Args: args, Out: out, Err: out,
+	return Run(s.t.Context(), Env{
+		Args: args, In: in, Out: out, Err: out,
 		LookupEnv: func(name string) (string, bool) { return variables[name], variables[name] != "" },
 		Connect: func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			n, err := admin.Connect(ctx, target)
@@ -61,9 +70,6 @@ func (s *scriptedCluster) run(line string) (code int, output string) {
 			return s.wrap(target.Name, n), nil
 		},
 	})
-	output = contents(s.t, out)
-	s.t.Logf("$ clusterctl %s\n%sexit code %d", line, output, code)
-	return code, output
 }
 
 // expect runs a command line, and fails the test unless it exits with want.

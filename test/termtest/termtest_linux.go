@@ -70,6 +70,22 @@ func (u *User) Run(t *testing.T, cmd *exec.Cmd) (screen string, err error) {
 		ended <- cmd.Wait()
 		terminal.Close() // only now, for cmd may close it and open it again
 	}()
+	return u.answer(keyboard), <-ended
+}
+
+// Call is Run for a function that uses the terminal in this process.
+func (u *User) Call(t *testing.T, f func(terminal *os.File)) (screen string) {
+	t.Helper()
+	keyboard, terminal := openTerminal(t)
+	shown := make(chan string, 1)
+	go func() { shown <- u.answer(keyboard) }()
+	f(terminal)
+	terminal.Close()
+	return <-shown
+}
+
+// answer answers questions until the terminal is closed, and returns what the screen has shown.
+func (u *User) answer(keyboard *os.File) string {
 	var shown, question []byte
 	for buf := make([]byte, 4096); ; {
 		n, err := keyboard.Read(buf)
@@ -85,5 +101,5 @@ func (u *User) Run(t *testing.T, cmd *exec.Cmd) (screen string, err error) {
 			}
 		}
 	}
-	return string(shown), <-ended
+	return string(shown)
 }

@@ -15,7 +15,6 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
-	"clusterctl/internal/howto"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
