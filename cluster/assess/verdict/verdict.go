@@ -341,9 +341,6 @@ func (j *judge) checkPacemakerFencing(ps *problem.Problems, n *view.Node) {
 		pacemaker.CheckDisklessSBD(ps, j.v, n)
 	}
 	pacemaker.CheckCorosyncStop(ps, n)
-	if j.stop.Drains() {
-		pacemaker.WarnOfLostCorosync(ps, n, "a shutdown")
-	}
 
 	isInOwnMaintenanceMode := j.stop.KeepsResources && j.evidence.IsDuringRun
 	if !isInOwnMaintenanceMode {

@@ -154,7 +154,7 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 			"the cluster will not be quorate (%d of %d votes, %d required)%s",
 			onStarted.Votes, onStarted.Expected, onStarted.Quorum, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(members))))
 		for _, m := range stopped {
-			pacemaker.WarnOfLostCorosync(&p.Notes, v.Node(m.Name), "a start without quorum")
+			pacemaker.WarnOfLostCorosync(&p.Notes, v.Node(m.Name))
 		}
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
 		p.Notes.Warn(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
@@ -163,7 +163,8 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	}
 
 	if after.Quorate && v.IsQuorate() { // splitbrain.CheckPlan warns if the start gives quorum
-		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(append(running, members...)))
+		joined := append(v.RunningMembers(view.NamesOf(v.NodesIn(view.Apart))), members...)
+		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(joined))
 	}
 
 	p.Steps = startSteps(s, v, nodes, stopped, onStarted.Quorate)

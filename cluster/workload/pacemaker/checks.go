@@ -74,13 +74,13 @@ func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 	}
 }
 
-// WarnOfLostCorosync adds a harm for a node on which corosync has died under Pacemaker. Its resources keep running, and
-// nobody can list them. change is what would stop them.
-func WarnOfLostCorosync(ps *problem.Problems, n *view.Node, change string) {
-	if Runs(n.Facts) && !view.IsActive(n) {
+// WarnOfLostCorosync adds a harm for a node that starts without quorum, if corosync has died there under Pacemaker.
+// Its resources have kept running, and nobody can list them.
+func WarnOfLostCorosync(ps *problem.Problems, n *view.Node) {
+	if Runs(n.Facts) {
 		ps.AddHarm(problem.CodePacemaker, []string{n.Name}, n.Name,
 			howto.If("To keep the resources running, start all nodes together", howto.Tool("start", "--all")),
-			"Pacemaker has lost corosync, so resources may still be running on the node; %s would stop them", change)
+			"Pacemaker has lost corosync, so resources may still be running on the node; a start without quorum would stop them")
 	}
 }
 
@@ -147,6 +147,9 @@ func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 // WarnOfStartupFencing warns that a pacemaker which starts anew with quorum fences the nodes that it has not seen.
 func WarnOfStartupFencing(ps *problem.Problems, v *view.View, nodes, missing []string) {
 	runs := slices.ContainsFunc(v.ReachedFacts(), Runs)
+	if v.IsQuorate() { // a Pacemaker that is cut off knows nothing that the new one would learn
+		runs = len(RunningOn(v, view.NamesOf(view.Partitions(v)[0].Seen))) > 0
+	}
 	if runs && !v.IsQuorate() || !runs && len(NodesToStart(v, nodes)) > 0 {
 		warnOfUnseen(ps, v, missing)
 	}
