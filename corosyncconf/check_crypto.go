@@ -166,8 +166,8 @@ func (c *checker) checkCipherNames() {
 	}
 
 	for _, s := range c.understood.sectionsAt("totem") {
-		for l := range s.directLines() {
-			if l.kind != option || l.keyText() != "crypto_cipher" || !slices.Contains(knetCiphers, l.valueText()) {
+		for l := range s.optionLines() {
+			if l.keyText() != "crypto_cipher" || !slices.Contains(knetCiphers, l.valueText()) {
 				continue
 			}
 

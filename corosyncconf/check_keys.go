@@ -42,14 +42,11 @@ func (c *checker) checkKeys() {
 	if c.understood.hasUnclosedSection() {
 		return // without a closing brace it is unclear which section a key is in
 	}
-	c.checkSectionKeys(c.file.root)
 	seen := map[string]*line{} // by path of the section and key
-	for _, l := range c.file.lines {
-		if s := l.section; s != nil && !s.lost {
-			c.checkSectionKeys(s)
-			if isSection(s.path) {
-				c.checkRepeatedKeys(s, seen)
-			}
+	for _, s := range c.file.readableSections() {
+		c.checkSectionKeys(s)
+		if s.path != "" && isSection(s.path) {
+			c.checkRepeatedKeys(s, seen)
 		}
 	}
 	if lists := c.file.sectionsAt("nodelist"); len(lists) > 1 {
@@ -79,10 +76,7 @@ func (c *checker) checkSectionKeys(s *Section) {
 		}
 		return
 	}
-	for l := range s.directLines() {
-		if l.kind != option {
-			continue
-		}
+	for l := range s.optionLines() {
 		if k, ok := LookupKey(s.path, l.keyText()); ok {
 			c.checkKey(s, k, l)
 		} else {
@@ -315,10 +309,7 @@ func (c *checker) checkRepeatedKeys(s *Section, seen map[string]*line) {
 		path = fmt.Sprint(path, "#", s.Line()) // one of several
 	}
 	firstCounts := s.rulesPath == "logging.logger_subsys" || s.rulesPath == "logging.logging_daemon"
-	for l := range s.directLines() {
-		if l.kind != option {
-			continue
-		}
+	for l := range s.optionLines() {
 		name := joinPath(path, l.keyText())
 		idle, counts := seen[name], l
 		if idle != nil && firstCounts {

@@ -16,18 +16,12 @@ func (c *checker) checkMachine() {
 	}
 	c.checkUserFiles()
 	c.checkPlugins()
-	for _, l := range c.understood.lines {
-		s := l.section
-		if s == nil || s.lost {
-			continue
-		}
-		for o := range s.directLines() {
-			if o.kind == option {
-				c.checkModel(s, o, "crypto_model", here.Crypto)
-				c.checkModel(s, o, "knet_compression_model", here.Compression)
-				c.checkAccount(s, o, "uid", "user", here.User)
-				c.checkAccount(s, o, "gid", "group", here.Group)
-			}
+	for _, s := range c.understood.readableSections() {
+		for l := range s.optionLines() {
+			c.checkModel(s, l, "crypto_model", here.Crypto)
+			c.checkModel(s, l, "knet_compression_model", here.Compression)
+			c.checkAccount(s, l, "uid", "user", here.User)
+			c.checkAccount(s, l, "gid", "group", here.Group)
 		}
 	}
 }

@@ -172,8 +172,8 @@ func (c *checker) checkUsableAddress(at *line, text, shown string, ip netip.Addr
 // such as ring00_addr.
 func (c *checker) hasAddress(n Node) bool {
 	for _, part := range c.nodeSections(n) {
-		for l := range part.directLines() {
-			if _, ok := ringKey(l.keyText()); ok && l.kind == option {
+		for l := range part.optionLines() {
+			if _, ok := ringKey(l.keyText()); ok {
 				return true
 			}
 		}

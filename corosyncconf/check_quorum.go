@@ -363,8 +363,8 @@ func (c *checker) checkHeuristics() {
 	const path = "quorum.device.heuristics"
 	var commands []*line
 	for _, s := range c.file.sectionsAt(path) {
-		for l := range s.directLines() {
-			if l.kind == option && strings.HasPrefix(l.keyText(), "exec_") {
+		for l := range s.optionLines() {
+			if strings.HasPrefix(l.keyText(), "exec_") {
 				commands = append(commands, l)
 			}
 		}

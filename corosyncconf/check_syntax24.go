@@ -39,11 +39,7 @@ func (c *checker) checkSyntax24() {
 			c.report(e.Code, ByParser, at, e.Msg, c.remedySyntax(e))
 		}
 	}
-	for _, l := range f.lines {
-		s := l.section
-		if s == nil || s.lost {
-			continue
-		}
+	for _, s := range f.readableSections()[1:] {
 		for _, o := range s.Options() {
 			if r := s.rule24(o.Key); r != nil && !r.ok(o.Value) {
 				msg := r.refusalText(joinPath(s.path, o.Key), o.Value)

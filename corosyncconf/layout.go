@@ -40,10 +40,7 @@ func (s *Section) closestOption(key string) (kin *line, above bool) {
 	var lower, higher, namesake, last *line
 	link, isLink := linkOfKey(key)
 	lowest := 0
-	for l := range s.directLines() {
-		if l.kind != option {
-			continue
-		}
+	for l := range s.optionLines() {
 		last = l
 		if hasSameFirstWord(l.keyText(), key) {
 			namesake = l

@@ -11,11 +11,7 @@ func (c *checker) checkSyntaxOlder() {
 	f, errs := parse(c.file.name, []byte(text))
 	c.understood, c.sourceLines = f, sourceLines
 	hasOlderRule := map[int]bool{} // by line of f
-	for _, l := range f.lines {
-		s := l.section
-		if s == nil || s.lost {
-			continue
-		}
+	for _, s := range f.readableSections()[1:] {
 		for _, o := range s.Options() {
 			path := joinPath(s.path, o.Key)
 			r, ok := olderRule(path, c.version)

@@ -105,10 +105,7 @@ func (f *File) firstLineFor24() *line {
 	nodes := len(f.nodeSections()) > 0
 	_, encrypts := f.settingsAt("totem").lookup("crypto_cipher")
 	for _, s := range f.readableSections() {
-		for l := range s.directLines() {
-			if l.kind != option {
-				continue
-			}
+		for l := range s.optionLines() {
 			k, _ := LookupKey(s.path, l.keyText())
 			old := k.Until == V24 && l.valueText() != "0" // many files for corosync 3 still have ringnumber 0
 			switch joinPath(s.path, k.Name) {

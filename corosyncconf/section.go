@@ -87,10 +87,8 @@ func (s *Section) Line() int {
 // Options returns the options directly in s, in file order.
 func (s *Section) Options() []Option {
 	var opts []Option
-	for l := range s.directLines() {
-		if l.kind == option {
-			opts = append(opts, l.toOption())
-		}
+	for l := range s.optionLines() {
+		opts = append(opts, l.toOption())
 	}
 	return opts
 }
@@ -132,8 +130,8 @@ func (s *Section) effectiveLine(key string) *line {
 	if !s.isFirstEffective(key) {
 		return s.lastLine(key)
 	}
-	for l := range s.directLines() {
-		if l.kind == option && l.keyText() == key {
+	for l := range s.optionLines() {
+		if l.keyText() == key {
 			return l
 		}
 	}
@@ -158,8 +156,8 @@ func (s *Section) isFirstEffective(key string) bool {
 // lastLine returns the last line for key directly in s, or nil.
 func (s *Section) lastLine(key string) *line {
 	var found *line
-	for l := range s.directLines() {
-		if l.kind == option && l.keyText() == key {
+	for l := range s.optionLines() {
+		if l.keyText() == key {
 			found = l
 		}
 	}
@@ -198,6 +196,17 @@ func (s *Section) directLines() iter.Seq[*line] {
 			}
 			if l.section != nil {
 				i = l.section.endIndex()
+			}
+		}
+	}
+}
+
+// optionLines yields the "key: value" lines directly in s.
+func (s *Section) optionLines() iter.Seq[*line] {
+	return func(yield func(*line) bool) {
+		for l := range s.directLines() {
+			if l.kind == option && !yield(l) {
+				return
 			}
 		}
 	}

@@ -204,8 +204,8 @@ const mostRepeats = 1000
 func countLines(parts []*Section, key string) int {
 	n := 0
 	for _, s := range parts {
-		for l := range s.directLines() {
-			if l.kind == option && l.keyText() == key {
+		for l := range s.optionLines() {
+			if l.keyText() == key {
 				n++
 			}
 		}

@@ -140,11 +140,7 @@ func (f *File) identifySections() []identifiedSection {
 	}
 	all := []identifiedSection{{section: f.root}}
 	of := map[*Section]sectionID{}
-	for _, l := range f.lines {
-		s := l.section
-		if s == nil || s.lost {
-			continue
-		}
+	for _, s := range f.readableSections()[1:] {
 		at := of[s.parent]
 		at.path = joinPath(at.path, s.Name())
 		switch s.path {
@@ -202,8 +198,8 @@ func effectiveSettingsIn(sections []identifiedSection) []effectiveSetting {
 	var all []effectiveSetting
 	index := map[id]int{}
 	for _, s := range sections {
-		for l := range s.section.directLines() {
-			if l.kind != option || l.keyText() == "name" && s.section.path == "logging.logging_daemon" && s.path != s.section.path {
+		for l := range s.section.optionLines() {
+			if l.keyText() == "name" && s.section.path == "logging.logging_daemon" && s.path != s.section.path {
 				continue // the name only says that corosync itself is meant
 			}
 			this := effectiveSetting{s, l, l.num}
