@@ -266,12 +266,7 @@ func (k Key) acceptedValues(r Release) string {
 		}
 		return words
 	case Choice:
-		values := k.ValuesIn(r)
-		last := len(values) - 1
-		if last == 0 {
-			return values[0]
-		}
-		return strings.Join(values[:last], ", ") + " or " + values[last]
+		return orList(k.ValuesIn(r))
 	case Address:
 		return "an IP address or a host name"
 	}
@@ -356,14 +351,8 @@ var topSections = sync.OnceValue(func() []string { return sectionsIn("") })
 func keysIn(path string) []string {
 	var names []string
 	for _, k := range keys {
-		switch {
-		case k.Section != path:
-		case k.Name == "ring*_addr":
-			for link := range maxLinks {
-				names = append(names, linkKey(link))
-			}
-		case !strings.Contains(k.Name, "*"):
-			names = append(names, k.Name)
+		if k.Section == path && k.Name != "exec_*" {
+			names = append(names, k.spellings()...)
 		}
 	}
 	return names

@@ -189,7 +189,7 @@ func (c *checker) checkExpectedVotes() {
 	if len(nodes) == 0 || c.hasFinding(CodeDeviceVotes) {
 		return
 	}
-	total := c.sumVotes()
+	total := c.conf.nodeVotes()
 	if d := q.Device; d != nil {
 		votes, known := d.knownVotes()
 		if !known {
@@ -346,11 +346,11 @@ func (c *checker) checkDeviceAlgorithm(d *Device) {
 				"Switch to the lms algorithm and remove quorum.device.votes, or remove the quorum device.")
 		}
 	case "lms":
-		awaitsSecondNode := c.sumVotes() == 1 && votes == 1
-		if known && votes != c.sumVotes()-1 && !awaitsSecondNode {
+		awaitsSecondNode := c.conf.nodeVotes() == 1 && votes == 1
+		if known && votes != c.conf.nodeVotes()-1 && !awaitsSecondNode {
 			c.report(CodeDeviceVotes, Accepted, at,
 				fmt.Sprintf("the lms algorithm requires quorum.device.votes to be %d (the total of the node votes minus one)",
-					c.sumVotes()-1), "Remove the votes line from the quorum.device section.")
+					c.conf.nodeVotes()-1), "Remove the votes line from the quorum.device section.")
 		}
 	case "test", "2nodelms":
 		c.report(CodeDeviceTest, Accepted, c.effectiveLine("quorum.device.net", "algorithm"),

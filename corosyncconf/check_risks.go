@@ -137,9 +137,7 @@ func (c *checker) checkRiskyTimers() {
 		}
 	}
 	more = max(more, 0)
-	key, _ := LookupKey("totem", "token")
-	base, _ := parseInteger(key.DefaultIn(c.target.Release))
-	token := cmp.Or(totem.numberOr("token", 0), int(base)) + more*totem.numberOr("token_coefficient", 650)
+	token := cmp.Or(totem.numberOr("token", 0), defaultToken(c.target.Release)) + more*totem.numberOr("token_coefficient", 650)
 	if least := shortToken + more*shortCoefficient; token < least {
 		c.reportShortfall(CodeShortToken, token, least, c.nearestLine("totem", "token"),
 			fmt.Sprintf("the token timeout of %d ms is too short for %d nodes; below %d ms, a busy node may be declared dead",
@@ -163,12 +161,7 @@ func (c *checker) checkRiskyTimers() {
 // checkInterfaces reports on the interface sections.
 func (c *checker) checkInterfaces() {
 	seen := map[int]*Section{}
-	links := map[int]bool{}
-	for _, n := range c.conf.Nodes {
-		for link := range n.Addrs {
-			links[link] = true
-		}
-	}
+	links := c.conf.nodeLinks()
 	several := len(links) > 1
 	for _, s := range c.file.sectionsAt("totem.interface") {
 		link, said := c.linkNumber(s)
@@ -216,10 +209,7 @@ const unknownLink = -1
 // number is reported elsewhere.
 func (c *checker) linkNumber(s *Section) (link int, said bool) {
 	keys := mergeSettings([]*Section{s})
-	key := "linknumber"
-	if c.target.Release == V24 {
-		key = "ringnumber"
-	}
+	key := itemKey(c.target.Release)
 	if keys.text(key) == "" {
 		return 0, keys.text("ringnumber") != ""
 	}

@@ -96,7 +96,7 @@ func (c *checker) checkStartDevice() {
 	case !known && q.ExpectedVotes > 0:
 		c.report(CodeDeviceVotes, ByStart, at, "quorum.device.votes is required when quorum.expected_votes is set",
 			"Set votes in the quorum.device section, or remove expected_votes.")
-	case !known && c.sumVotes() != len(c.conf.Nodes):
+	case !known && c.conf.nodeVotes() != len(c.conf.Nodes):
 		c.report(CodeDeviceVotes, ByStart, at, "quorum.device.votes is required unless every node has exactly one vote",
 			"Set votes in the quorum.device section.")
 	case votes > 0 && q.ExpectedVotes > 0 && int32(uint32(q.ExpectedVotes)-uint32(votes)) < 2:
@@ -113,20 +113,11 @@ func (d *Device) knownVotes() (votes int, known bool) {
 	return d.Votes, d.Votes >= 0 && int64(d.Votes) != math.MaxUint32
 }
 
-// sumVotes returns the sum of the votes in the nodelist.
-func (c *checker) sumVotes() int {
-	sum := 0
-	for _, n := range c.conf.Nodes {
-		sum += n.Votes
-	}
-	return sum
-}
-
 // hasOddTieBreaker reports whether auto_tie_breaker is used with an odd number of votes
 // and without wait_for_all. votequorum does not accept that.
 func (c *checker) hasOddTieBreaker() bool {
 	q := c.conf.Quorum
-	return q.AutoTieBreaker && c.tieBreakerKind() != noTieBreaker && c.sumVotes()%2 != 0 && !q.WaitForAll
+	return q.AutoTieBreaker && c.tieBreakerKind() != noTieBreaker && c.conf.nodeVotes()%2 != 0 && !q.WaitForAll
 }
 
 // The kinds of auto_tie_breaker_node.

@@ -58,7 +58,7 @@ func (s *Section) rule24(key string) *rule {
 		return s.keyRules[key] // these rules hold at any depth
 	}
 	k, _ := LookupKey(s.path, key)
-	return k.ruleIn24()
+	return k.ruleIn(V24)
 }
 
 // maxPiece24 is how many bytes of a line corosync 2.4 reads at once, with the line feed.

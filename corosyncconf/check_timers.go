@@ -16,16 +16,9 @@ func (t *totemChecker) timerOr(key string, unset uint32) uint32 {
 
 // tokenTimeout returns the token timeout for all nodes together.
 func (t *totemChecker) tokenTimeout() uint32 {
-	token := t.timerOr("token", 3000)
-	if t.target.Release < V31 {
-		token = t.timerOr("token", 1000)
-	}
+	token := t.timerOr("token", uint32(defaultToken(t.target.Release)))
 	if nodes := uint32(len(t.links[0].members)); nodes > 2 {
-		coefficient := uint32(650)
-		if s, ok := t.numberAt("totem.token_coefficient"); ok {
-			coefficient = uint32(s.n)
-		}
-		token += (nodes - 2) * coefficient
+		token += (nodes - 2) * uint32(t.numberOr("totem.token_coefficient", 650))
 	}
 	return token
 }

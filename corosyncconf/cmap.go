@@ -153,10 +153,7 @@ func (b *cmapBuilder) parseValue(s *Section, l *line) (v setting, ok bool) {
 	v = setting{text: l.valueText(), line: l}
 	r := s.keyRules[l.keyText()]
 	if k, known := LookupKey(s.path, l.keyText()); known && b.release < V31 {
-		r = k.parserRule
-		if b.release == V24 {
-			r = k.ruleIn24()
-		}
+		r = k.ruleIn(b.release)
 	}
 	switch {
 	case r == nil:

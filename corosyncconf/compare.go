@@ -229,15 +229,19 @@ func (c *comparison) compareLinks() {
 }
 
 func (c *comparison) reportLink(link int, kind ChangeKind) {
-	what := "link"
-	if c.release == V24 {
-		what = "ring"
-	}
 	effect, remark := c.linkEffect(link, kind)
 	c.whole[link] = true
 	c.changes = append(c.changes, Change{
-		Path: "nodelist.node." + linkKey(link), Link: link, Kind: kind, Words: fmt.Sprintf("%s %d %s on all nodes", what, link, kind), Effect: effect, Remark: remark,
+		Path: "nodelist.node." + linkKey(link), Link: link, Kind: kind, Words: fmt.Sprintf("%s %d %s on all nodes", linkWord(c.release), link, kind), Effect: effect, Remark: remark,
 	})
+}
+
+// linkWord is what the release calls a link.
+func linkWord(r Release) string {
+	if r == V24 {
+		return "ring"
+	}
+	return "link"
 }
 
 // countLinks counts, for each link, the nodes with an address on it. Only nodes that both
@@ -292,7 +296,8 @@ func (s side) readSettings(r Release) settingList {
 		case "totem.interface.member":
 			id.item = interfaceNumber(section.parent, r)
 		case "logging.logger_subsys", "logging.logging_daemon":
-			id = loggerID(section)
+			at := loggerPlace(section)
+			id = settingID{section: at.path, item: at.which}
 			slices.Reverse(opts) // here the first line counts
 		}
 		for _, o := range opts {
@@ -300,7 +305,7 @@ func (s side) readSettings(r Release) settingList {
 				continue
 			}
 			id.key, id.element = o.Key, ""
-			if id.section == "uidgid" || id.section == "totem.interface.member" {
+			if isList(id.section) {
 				id.element = o.Value
 			}
 			list.setValue(id, o.Value)
@@ -350,22 +355,6 @@ func itemKey(r Release) string {
 	return "linknumber"
 }
 
-// loggerID returns what a logging section is about. corosync treats settings of the daemon
-// corosync like those of logging itself (coroparse.c).
-func loggerID(s *Section) settingID {
-	subsys, some := s.Get("subsys")
-	name, _ := s.Get("name")
-	switch {
-	case s.Name() == "logger_subsys" || name == "corosync" && some:
-		return settingID{section: "logging.logger_subsys", item: subsys}
-	case name == "corosync":
-		return settingID{section: "logging"}
-	case some:
-		name += "." + subsys
-	}
-	return settingID{section: s.path, item: name}
-}
-
 // isItemKey reports whether the key only says which item the section is about.
 func isItemKey(id settingID, key string, r Release) bool {
 	switch id.section {
@@ -377,15 +366,6 @@ func isItemKey(id settingID, key string, r Release) bool {
 	return false
 }
 
-// fullPath returns the path of the key.
-func (id settingID) fullPath() string {
-	section := id.section
-	if outer := selectableSection(section); outer != "" && id.item != "" {
-		section = outer + "[" + id.item + "]" + section[len(outer):]
-	}
-	return joinPath(section, id.key)
-}
-
 // readableName returns the name of the setting for a reader: "knet_link_priority of link
 // 1".
 func (id settingID) readableName(r Release) string {
@@ -393,11 +373,7 @@ func (id settingID) readableName(r Release) string {
 	case "", "totem", "quorum", "logging", "system":
 		return printable(id.key)
 	case "totem.interface", "totem.interface.member":
-		what := "link "
-		if r == V24 {
-			what = "ring "
-		}
-		return printable(id.key) + " of " + what + id.item
+		return printable(id.key) + " of " + linkWord(r) + " " + id.item
 	case "nodelist.node", "logging.logger_subsys", "logging.logging_daemon":
 		return printable(id.key) + " of " + printable(id.item)
 	}
@@ -413,7 +389,7 @@ func (c *comparison) compareKey(id settingID, kind ChangeKind, old, new string) 
 	if link, isLink := linkOfKey(id.key); isLink && id.section == "nodelist.node" && c.whole[link] {
 		return
 	}
-	change := Change{Path: hideSecret(id.fullPath()), Kind: kind}
+	change := Change{Path: hideSecret(KeyPath{id.section, id.item, id.key}.String()), Kind: kind}
 	change.Old, change.New = secret.UpToPassword(secret.InValue(id.key, old)), secret.UpToPassword(secret.InValue(id.key, new))
 	if isSecretKey(id.key) {
 		change.Old, change.New = "", ""

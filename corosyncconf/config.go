@@ -50,13 +50,7 @@ func (t Totem) CryptoWith(features []string) (cipher, hash string) {
 	if t.Secauth == "on" || t.Secauth == "" && slices.Contains(features, enforcesEncryption) {
 		cipher, hash = "aes256", "sha256"
 	}
-	if t.CryptoCipher != "" {
-		cipher = t.CryptoCipher
-	}
-	if t.CryptoHash != "" {
-		hash = t.CryptoHash
-	}
-	return cipher, hash
+	return cmp.Or(t.CryptoCipher, cipher), cmp.Or(t.CryptoHash, hash)
 }
 
 // Encrypted reports whether corosync encrypts its traffic.
@@ -141,7 +135,7 @@ func (f *File) ConfigIn(r Release) Config {
 			CryptoCipher:  totem.text("crypto_cipher"),
 			CryptoHash:    totem.text("crypto_hash"),
 			KeyFile:       totem.textOr("keyfile", "/etc/corosync/authkey"),
-			Token:         totem.numberOr("token", 0),
+			Token:         cmp.Or(totem.numberOr("token", 0), defaultToken(r)),
 
 			TokenCoefficient: totem.numberOr("token_coefficient", 650),
 		},
@@ -153,14 +147,17 @@ func (f *File) ConfigIn(r Release) Config {
 			c.Nodes = append(c.Nodes, node.toNode(i))
 		}
 	}
-	if c.Totem.Token == 0 {
-		k, _ := LookupKey("totem", "token")
-		c.Totem.Token, _ = strconv.Atoi(k.DefaultIn(r))
-	}
 	if r == V24 {
 		c.Totem.setDefaults24(totem)
 	}
 	return c
+}
+
+// defaultToken returns the token timeout of a release in ms, if the file sets none.
+func defaultToken(r Release) int {
+	k, _ := LookupKey("totem", "token")
+	ms, _ := strconv.Atoi(k.DefaultIn(r))
+	return ms
 }
 
 // setDefaults24 sets the defaults of 2.4. There secauth is on unless the file says off,
@@ -251,12 +248,7 @@ func (f *File) readQuorum() Quorum {
 // Links returns the numbers of the links in use, in order. These are the links on which
 // nodes have addresses. If there are none, they are those of the interface sections.
 func (c Config) Links() []int {
-	links := map[int]bool{}
-	for _, n := range c.Nodes {
-		for link := range n.Addrs {
-			links[link] = true
-		}
-	}
+	links := c.nodeLinks()
 	if len(links) == 0 {
 		for _, i := range c.Interfaces {
 			links[i.Number] = true
@@ -265,15 +257,29 @@ func (c Config) Links() []int {
 	return slices.Sorted(maps.Keys(links))
 }
 
-// ExpectedVotes returns the votes that votequorum expects once all nodes have been
-// seen. 0 means that corosync will not start.
-func (c Config) ExpectedVotes() int {
+// nodeLinks returns the links on which nodes have addresses.
+func (c Config) nodeLinks() map[int]bool {
+	links := map[int]bool{}
+	for _, n := range c.Nodes {
+		for link := range n.Addrs {
+			links[link] = true
+		}
+	}
+	return links
+}
+
+// nodeVotes returns the sum of the votes in the nodelist.
+func (c Config) nodeVotes() int {
 	sum := 0
 	for _, n := range c.Nodes {
 		sum += n.Votes
 	}
-	return c.ExpectedVotesWith(sum)
+	return sum
 }
+
+// ExpectedVotes returns the votes that votequorum expects once all nodes have been
+// seen. 0 means that corosync will not start.
+func (c Config) ExpectedVotes() int { return c.ExpectedVotesWith(c.nodeVotes()) }
 
 // ExpectedVotesWith returns the votes that votequorum expects after a reload while
 // nodes with so many votes are present: quorum.expected_votes if set, else the sum
@@ -282,11 +288,7 @@ func (c Config) ExpectedVotes() int {
 //
 // Source: votequorum_readconfig and recalculate_quorum in exec/votequorum.c.
 func (c Config) ExpectedVotesWith(present int) int {
-	expected := 0
-	for _, n := range c.Nodes {
-		expected += n.Votes
-	}
-	device := 0
+	expected, device := c.nodeVotes(), 0
 	switch d := c.Quorum.Device; {
 	case d == nil:
 	case d.Votes >= 0:

@@ -124,15 +124,26 @@ var keysBySection = sync.OnceValue(func() map[string]map[string]int {
 
 // hasName reports whether the key is k.
 func (k Key) hasName(name string) bool {
-	before, after, any := strings.Cut(k.Name, "*")
-	if !any {
-		return k.Name == name
-	}
-	if k.Name == "ring*_addr" {
+	switch k.Name {
+	case "ring*_addr":
 		_, ok := linkOfKey(name)
 		return ok
+	case "exec_*":
+		return strings.HasPrefix(name, "exec_") && name != "exec_"
 	}
-	return len(name) > len(before)+len(after) && strings.HasPrefix(name, before) && strings.HasSuffix(name, after)
+	return k.Name == name
+}
+
+// spellings returns the names that the row stands for: one for each link of ring*_addr, and otherwise its own.
+func (k Key) spellings() []string {
+	if k.Name != "ring*_addr" {
+		return []string{k.Name}
+	}
+	var names []string
+	for link := range maxLinks {
+		names = append(names, linkKey(link))
+	}
+	return names
 }
 
 // KnownIn reports whether the release knows the key.
@@ -146,17 +157,6 @@ func (k Key) isKnownTo(v version) bool {
 		}
 	}
 	return k.From == nil && k.KnownIn(v.release())
-}
-
-// ruleIn24 returns the rule of the 2.4 parser for the value; nil if there is none.
-func (k Key) ruleIn24() *rule {
-	switch {
-	case !k.KnownIn(V24):
-		return nil
-	case k.parserRule24 != nil:
-		return k.parserRule24
-	}
-	return k.parserRule
 }
 
 // DefaultIn returns the default of the release; empty if there is none.
@@ -180,8 +180,11 @@ func (k Key) ValuesIn(r Release) []string {
 
 // ruleIn returns the rule of the release's parser for the value; nil if there is none.
 func (k Key) ruleIn(r Release) *rule {
-	if r == V24 {
-		return k.ruleIn24()
+	switch {
+	case r == V24 && !k.KnownIn(V24):
+		return nil
+	case r == V24 && k.parserRule24 != nil:
+		return k.parserRule24
 	}
 	return k.parserRule
 }

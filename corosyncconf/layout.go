@@ -105,15 +105,8 @@ func (s *Section) innerIndent() string {
 	return s.open.indent() + s.file.indentUnit()
 }
 
-// indexAfterText returns the index in File.lines after the last line of s that is
-// not blank.
-func (s *Section) indexAfterText() int {
-	at := s.endIndex()
-	for at > s.firstIndex() && s.file.lines[at-1].kind == blank {
-		at--
-	}
-	return at
-}
+// indexAfterText returns the index in File.lines after the last line of s that is not blank.
+func (s *Section) indexAfterText() int { return s.blanksAbove(s.endIndex()) }
 
 // removalRange returns the range of File.lines to remove together with an option of s.
 func (s *Section) removalRange(l *line) (from, to int) {

@@ -182,16 +182,12 @@ func (p KeyPath) unknownKeyError() error {
 	elsewhere := ""
 	for _, k := range keys {
 		path := joinPath(k.Section, k.Name)
-		if before, after, any := strings.Cut(path, "*"); any && k.Section == "nodelist.node" {
-			for link := range maxLinks {
-				paths = append(paths, before+strconv.Itoa(link)+after)
-			}
-			continue
-		}
 		if within := strings.HasPrefix(path, p.section+"."); k.Name == p.key && (elsewhere == "" || within) {
 			elsewhere = path
 		}
-		paths = append(paths, path)
+		for _, name := range k.spellings() {
+			paths = append(paths, joinPath(k.Section, name))
+		}
 	}
 	meant := text.ClosestWord(joinPath(p.section, p.key), paths)
 	if link := linkLike.FindStringSubmatch(p.key); link != nil && p.section == "nodelist.node" {

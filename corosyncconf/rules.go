@@ -76,11 +76,16 @@ func integerIn(lo, hi int64) rule {
 }
 
 func oneOf(values ...string) rule {
+	return rule{want: orList(values), ok: func(s string) bool { return slices.Contains(values, s) }}
+}
+
+// orList returns "a, b or c".
+func orList(values []string) string {
 	last := len(values) - 1
-	return rule{
-		want: strings.Join(values[:last], ", ") + " or " + values[last],
-		ok:   func(s string) bool { return slices.Contains(values, s) },
+	if last == 0 {
+		return values[0]
 	}
+	return strings.Join(values[:last], ", ") + " or " + values[last]
 }
 
 // cSpace has the characters that strtoll skips before a number.

@@ -110,22 +110,21 @@ func isFileKey(key string) bool {
 
 // branch is a section while Running builds the file.
 type branch struct {
-	keys  []string // "key: value"
-	names []string // of the sections in it, in order
-	items []string
-	subs  []*branch
+	name, item string
+	keys       []string  // "key: value"
+	subs       []*branch // in order
 }
 
 // subsection returns the section with that name and item. It adds the section if there is
 // none.
 func (b *branch) subsection(name, item string) *branch {
-	for i, sub := range b.subs {
-		if b.names[i] == name && b.items[i] == item {
+	for _, sub := range b.subs {
+		if sub.name == name && sub.item == item {
 			return sub
 		}
 	}
-	s := &branch{}
-	b.names, b.items, b.subs = append(b.names, name), append(b.items, item), append(b.subs, s)
+	s := &branch{name: name, item: item}
+	b.subs = append(b.subs, s)
 	return s
 }
 
@@ -133,8 +132,8 @@ func (b *branch) writeTo(to *strings.Builder) {
 	for _, key := range b.keys {
 		to.WriteString(key + "\n")
 	}
-	for i, sub := range b.subs {
-		to.WriteString(b.names[i] + " {\n")
+	for _, sub := range b.subs {
+		to.WriteString(sub.name + " {\n")
 		sub.writeTo(to)
 		to.WriteString("}\n")
 	}

@@ -68,24 +68,15 @@ func (f *File) Paths(r Release, also ...KeyPath) []KeyPath {
 		}
 	}
 	for _, k := range keys {
-		if !k.KnownIn(r) {
+		if !k.KnownIn(r) || k.Name == "exec_*" {
 			continue
-		}
-		names := []string{k.Name}
-		if before, after, any := strings.Cut(k.Name, "*"); any {
-			names = nil
-			for link := range maxLinks {
-				if name := before + strconv.Itoa(link) + after; k.Section == "nodelist.node" {
-					names = append(names, name)
-				}
-			}
 		}
 		whiches := []string{""}
 		if one := selectableSection(k.Section); one != "" {
 			whiches = there[one]
 		}
 		for _, which := range whiches {
-			for _, name := range names {
+			for _, name := range k.spellings() {
 				add(KeyPath{k.Section, which, name})
 			}
 		}
@@ -148,10 +139,8 @@ func (f *File) identifySections() []identifiedSection {
 			at.which = strconv.Itoa(mergeSettings([]*Section{s}).linkNumber())
 		case "nodelist.node":
 			at.which = strconv.Itoa(index[s])
-		case "logging.logger_subsys":
-			at.which, _ = s.Get("subsys")
-		case "logging.logging_daemon":
-			at = daemonPlace(s)
+		case "logging.logger_subsys", "logging.logging_daemon":
+			at = loggerPlace(s)
 		}
 		of[s] = at
 		all = append(all, identifiedSection{at, s})
@@ -159,13 +148,13 @@ func (f *File) identifySections() []identifiedSection {
 	return all
 }
 
-// daemonPlace returns where a logging.logging_daemon belongs. One for corosync
+// loggerPlace returns where a logger_subsys or a logging_daemon belongs. A logging_daemon for corosync
 // itself is the same as the section logging or a logger_subsys (coroparse.c).
-func daemonPlace(s *Section) sectionID {
+func loggerPlace(s *Section) sectionID {
 	name, _ := s.Get("name")
 	subsys, ok := s.Get("subsys")
 	switch {
-	case name == "corosync" && ok:
+	case s.path == "logging.logger_subsys", name == "corosync" && ok:
 		return sectionID{"logging.logger_subsys", subsys}
 	case name == "corosync":
 		return sectionID{path: "logging"}

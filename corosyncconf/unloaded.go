@@ -52,7 +52,7 @@ func Unloaded(db map[string]string, f *File, r Release) []Change {
 // isGenerated reports whether corosync may have put a key into its database by itself
 // (totemconfig.c, votequorum.c).
 func isGenerated(db map[string]string, key string, r Release) bool {
-	section, name := key[:max(0, strings.LastIndex(key, "."))], key[strings.LastIndex(key, ".")+1:]
+	section, name := cutLastName(key)
 	ofLink := strings.HasPrefix(key, "totem.interface.")
 	multicast := ofLink && (r == V24 || db["totem.transport"] == "udp")
 	switch name {
