@@ -41,7 +41,7 @@ func (c *nodeChange) editFile(s Change, v *view.View) error {
 // the interface with this name would lose an address or the gateway of the other family that way.
 func (c *nodeChange) applyEdits(name string, edits ...ifupdown.Edit) error {
 	old := c.read(c.file).Interface(name)
-	if err := c.file.ApplyFor(c.programTarget(), edits...); err != nil || old == nil {
+	if err := c.file.Apply(c.programTarget(), edits...); err != nil || old == nil {
 		return err
 	}
 	now := c.read(c.file).Interface(name)

@@ -1,6 +1,7 @@
 package ifupdown
 
 import (
+	"encoding/binary"
 	"math/bits"
 	"net/netip"
 	"slices"
@@ -142,8 +143,7 @@ func maskLength(text string) (int, bool) {
 	if err != nil || !mask.Is4() {
 		return 0, false
 	}
-	raw := mask.As4()
-	value := uint32(raw[0])<<24 | uint32(raw[1])<<16 | uint32(raw[2])<<8 | uint32(raw[3])
+	value := binary.BigEndian.Uint32(mask.AsSlice())
 	n := bits.LeadingZeros32(^value)
 	return n, value<<n == 0
 }

@@ -36,7 +36,7 @@ func (c *checker) checkEncoding() bool {
 		}
 		c.checkInvisible()
 	}
-	return slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Severity == Bad })
+	return slices.ContainsFunc(c.findings, isBad)
 }
 
 // checkInvisible reports the first character that looks like a space or like nothing, as text

@@ -6,7 +6,7 @@
 // the programs can be compared.
 //
 // An edit changes only the lines of its own interface. It writes what all three programs
-// read alike. File.Check and File.ApplyFor take a Target, so that only the programs of a
+// read alike. File.Check and File.Apply take a Target, so that only the programs of a
 // machine decide.
 //
 // # Where things are

@@ -1,6 +1,7 @@
 package ifupdown
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -46,17 +47,11 @@ func CheckName(name string) error {
 // Apply carries out edits. It changes only lines of the interfaces in the edits. If it
 // returns an error, the file is as before.
 //
-// Afterwards, all programs read these interfaces alike. Apply returns an error if lines that
+// Afterwards, the programs of the target read these interfaces alike. Apply returns an error if lines that
 // it leaves alone prevent that, or if ifupdown refuses the file as it is: then it is not
 // clear what belongs to which interface.
-func (f *File) Apply(edits ...Edit) error { return f.ApplyFor(Target{}, edits...) }
-
-// ApplyFor is Apply for a machine: only the programs of the target have to accept the file, and
-// to read the interfaces alike.
-func (f *File) ApplyFor(t Target, edits ...Edit) error {
-	if t.isPlainFile() {
-		t.Programs = []Program{Ifupdown2, Ifupdown, ProxmoxVE}
-	}
+func (f *File) Apply(t Target, edits ...Edit) error {
+	t.Programs = t.candidates()
 	before, err := f.readForEdit(t)
 	if err != nil {
 		return err
@@ -92,7 +87,7 @@ func (f *File) ApplyFor(t Target, edits ...Edit) error {
 func (f *File) readForEdit(t Target) ([]*setup, error) {
 	c := &checker{file: f, target: t}
 	if c.checkEncoding() {
-		fault := c.findings[slices.IndexFunc(c.findings, func(f Finding) bool { return f.Severity == Bad })]
+		fault := c.findings[slices.IndexFunc(c.findings, isBad)]
 		return nil, errors.New(fault.Message + ". " + fault.Remedy)
 	}
 	c.readSetups()
@@ -159,9 +154,7 @@ func findDifference(setups []*setup, name string) string {
 }
 
 func (f *File) applyOne(e Edit) error {
-	if e.Family == "" {
-		e.Family = "inet"
-	}
+	e.Family = cmp.Or(e.Family, "inet")
 	if err := CheckName(e.Name); err != nil {
 		return err
 	}
@@ -192,9 +185,7 @@ func (f *File) applyOne(e Edit) error {
 
 // addStanza adds a stanza without options at the end of the file.
 func (f *File) addStanza(e Edit) {
-	if e.Method == "" {
-		e.Method = "manual"
-	}
+	e.Method = cmp.Or(e.Method, "manual")
 	if n := len(f.lines); n > 0 && strings.Trim(f.lines[n-1].text, blanks) != "" {
 		f.insertLines(n, "")
 	}

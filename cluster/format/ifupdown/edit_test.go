@@ -64,7 +64,7 @@ func TestEditsChangeOnlyTheirOwnLines(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := ifupdown.Parse([]byte(tt.before))
 			for range 2 { // an edit can be repeated
-				if err := f.Apply(tt.edits...); err != nil {
+				if err := f.Apply(ifupdown.Target{}, tt.edits...); err != nil {
 					t.Fatal(err)
 				}
 				if diff := cmp.Diff(tt.want, string(f.Bytes())); diff != "" {
@@ -92,7 +92,7 @@ func TestEditsThatCannotBeReadAlikeAreRefused(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := ifupdown.Parse([]byte(tt.text))
-			err := f.Apply(tt.edit)
+			err := f.Apply(ifupdown.Target{}, tt.edit)
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("error %v, want one with %q", err, tt.want)
 			}
@@ -123,7 +123,7 @@ func checkEdit(t *testing.T, data []byte) {
 		target := ifupdown.Target{Programs: programs}
 		before.Check(target)
 		after := before.Clone()
-		err := after.ApplyFor(target, ifupdown.Edit{Name: "eno1", Set: []ifupdown.Option{{Name: "mtu", Value: "1400"}}})
+		err := after.Apply(target, ifupdown.Edit{Name: "eno1", Set: []ifupdown.Option{{Name: "mtu", Value: "1400"}}})
 		if err == nil && len(programs) > 0 && after.Read(programs[0]).Interface("eno1").MTU() != 1400 {
 			t.Errorf("%v: the new MTU is not read in:\n%s", programs, after.Bytes())
 		}
@@ -131,7 +131,7 @@ func checkEdit(t *testing.T, data []byte) {
 	for _, name := range []string{"eno1", "vmbr0", "new0"} {
 		after := before.Clone()
 		edit := ifupdown.Edit{Name: name, Method: "static", Auto: ifupdown.AutoBoot, Set: []ifupdown.Option{{Name: "address", Value: "172.16.0.1/24"}, {Name: "mtu", Value: "1400"}}}
-		if after.Apply(edit) != nil {
+		if after.Apply(ifupdown.Target{}, edit) != nil {
 			continue
 		}
 		for _, p := range ifupdown.Programs() {

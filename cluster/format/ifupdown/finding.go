@@ -48,6 +48,14 @@ func (t Target) has(p Program) bool { return slices.Contains(t.Programs, p) }
 // isPlainFile reports whether it is unknown which programs read the file.
 func (t Target) isPlainFile() bool { return len(t.Programs) == 0 }
 
+// candidates returns the programs that may read the file. The first one is the most likely to configure the interfaces.
+func (t Target) candidates() []Program {
+	if t.isPlainFile() {
+		return []Program{Ifupdown2, Ifupdown, ProxmoxVE}
+	}
+	return t.Programs
+}
+
 // checker gathers findings. The checks are its methods, and each file has those of one
 // subject.
 type checker struct {
@@ -121,11 +129,7 @@ func (c *checker) run(checks []func(*checker)) {
 // refuses the fewest of its lines.
 func (c *checker) readSetups() {
 	c.outline = newOutline(c.file, c.target)
-	programs := c.target.Programs
-	if c.target.isPlainFile() {
-		programs = []Program{Ifupdown2, Ifupdown, ProxmoxVE}
-	}
-	for _, p := range programs {
+	for _, p := range c.target.candidates() {
 		c.setups = append(c.setups, c.outline.readSetup(p))
 	}
 	c.setup = c.setups[0]

@@ -290,7 +290,7 @@ func TestOnlyTheProgramsOfTheMachineDecideAboutAnEdit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := ifupdown.Parse([]byte(tt.text))
 			got := ""
-			err := f.ApplyFor(ifupdown.Target{Programs: tt.programs}, tt.edit)
+			err := f.Apply(ifupdown.Target{Programs: tt.programs}, tt.edit)
 			if err == nil {
 				got = string(f.Bytes())
 			}

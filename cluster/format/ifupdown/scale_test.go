@@ -69,7 +69,7 @@ func handle(text string) {
 	for _, i := range f.Read(ifupdown.Ifupdown2).Interfaces() {
 		i.Equal(&i)
 	}
-	_ = f.Apply(ifupdown.Edit{Name: "a", Auto: ifupdown.NoBoot,
+	_ = f.Apply(ifupdown.Target{}, ifupdown.Edit{Name: "a", Auto: ifupdown.NoBoot,
 		Set: []ifupdown.Option{{Name: "mtu", Value: "9000"}}}) // it may refuse
 	f.Remove("a")
 }
