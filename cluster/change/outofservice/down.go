@@ -224,7 +224,7 @@ func (b builder) stopCorosync() []node.Step {
 // stopCorosyncOps check first that nothing would reset the node. Where the plan may be resumed after a reboot, they
 // also stop once more what has to stop before corosync.
 func (b builder) stopCorosyncOps() []node.Op {
-	forGood := []node.Op{op.StopAndDisableWith("corosync", companion.Units(b.v))}
+	forGood := []node.Op{op.StopAndDisable("corosync", companion.Units(b.v))}
 	switch {
 	case b.Purpose == risk.Park:
 		return b.parkOps()

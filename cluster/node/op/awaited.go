@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 )
 
@@ -41,10 +42,10 @@ func Awaited(ops []Op, nodes string) string {
 		for _, e := range group {
 			subjects = append(subjects, e.subject)
 		}
-		phrases = append(phrases, joinWithAnd(subjects)+" "+group[0].verb)
+		phrases = append(phrases, problem.AndList(subjects)+" "+group[0].verb)
 	}
 
-	awaited := joinWithAnd(phrases)
+	awaited := problem.AndList(phrases)
 	if nodes != "" && slices.ContainsFunc(events, func(e event) bool { return !e.isClusterWide }) {
 		awaited += " on " + nodes
 	}
@@ -103,13 +104,6 @@ func eventOf(o Op) event {
 		return event{subject: "Ceph", verb: "to recover", isClusterWide: true}
 	}
 	return event{}
-}
-
-func joinWithAnd(words []string) string {
-	if len(words) < 2 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }
 
 // ShortDuration returns a time limit for a message: "33s", "2m", "31m14s".

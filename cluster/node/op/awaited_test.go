@@ -10,7 +10,7 @@ import (
 func TestAwaitedNamesWhatTakesLong(t *testing.T) {
 	for want, ops := range map[string][]op.Op{
 		"corosync to stop on n4":                         {op.CheckWatchdogReleased(), op.StopUnit("corosync")},
-		"the cluster services to stop on n4":             {op.StopUnit("pacemaker"), op.StopAndDisable("corosync")},
+		"the cluster services to stop on n4":             {op.StopUnit("pacemaker"), op.StopAndDisable("corosync", nil)},
 		"sbd to stop and corosync to start on n4":        {op.StopUnit("sbd"), op.StartUnit("corosync")},
 		"HA to become idle and pve-ha-lrm to stop on n4": {op.AwaitHASettled(), op.StopHAService("pve-ha-lrm"), op.AwaitHASettled()},
 		"Ceph to recover":                                {op.AwaitCephClean(0)},

@@ -103,6 +103,16 @@ var (
 	fileMode    = regexp.MustCompile(`^(|0[0-7]{3})$`)
 )
 
+// matching returns a check that refuses an Op.Name unless it matches a pattern. noun says what the name stands for.
+func matching(pattern *regexp.Regexp, noun string) func(string) error {
+	return func(words string) error {
+		if !pattern.MatchString(words) {
+			return fmt.Errorf("invalid %s %q", noun, words)
+		}
+		return nil
+	}
+}
+
 // Check refuses an unknown or malformed Op. A journal is not trusted, so arguments can name only what plans name.
 func Check(o Op) error {
 	kind, isKnown := kinds[o.Kind]

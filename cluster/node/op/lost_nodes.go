@@ -2,7 +2,6 @@ package op
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -43,15 +42,6 @@ var (
 	plainVolume   = regexp.MustCompile(`^\w[\w.-]*:[\w./-]+$`)
 	recoveryWords = regexp.MustCompile(`^(vm|ct):\d+ \w[\w.-]* (due|any) (\d+-\d+|-)( \w[\w.:/-]*)*$`)
 )
-
-func matching(pattern *regexp.Regexp, noun string) func(string) error {
-	return func(words string) error {
-		if !pattern.MatchString(words) {
-			return fmt.Errorf("invalid %s %q", noun, words)
-		}
-		return nil
-	}
-}
 
 // LostNode is a node that must not answer.
 type LostNode struct {

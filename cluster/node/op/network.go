@@ -172,12 +172,5 @@ func checkTrialWords(names string) error {
 	return nil
 }
 
-var interfaceStates = regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>~][0-9A-Za-z.:/_-]+( |$))*$`)
-
 // checkInterfaceStates refuses words that would name other files below /sys.
-func checkInterfaceStates(states string) error {
-	if !interfaceStates.MatchString(states) {
-		return fmt.Errorf("invalid list of interface checks %q", states)
-	}
-	return nil
-}
+var checkInterfaceStates = matching(regexp.MustCompile(`^([A-Za-z][0-9A-Za-z._:-]*[=@#>~][0-9A-Za-z.:/_-]+( |$))*$`), "list of interface checks")

@@ -73,11 +73,4 @@ func RenumberCIB(ids map[uint32]uint32) Op {
 	return Op{Kind: KindRenumberCIB, Name: strings.Join(pairs, " ")}
 }
 
-var idPairs = regexp.MustCompile(`^[0-9]+=[0-9]+( [0-9]+=[0-9]+)*$`)
-
-func checkIDPairs(pairs string) error {
-	if !idPairs.MatchString(pairs) {
-		return fmt.Errorf("invalid node ids %q", pairs)
-	}
-	return nil
-}
+var checkIDPairs = matching(regexp.MustCompile(`^[0-9]+=[0-9]+( [0-9]+=[0-9]+)*$`), "node ids")

@@ -1,7 +1,7 @@
 package op
 
 import (
-	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -53,9 +53,4 @@ func SetNodeType(id uint32, t NodeType) Op {
 func NodeTypeOf(o Op) NodeType { return NodeType(o.Name) }
 
 // checkCIBType refuses what is not a type of node in Pacemaker.
-func checkCIBType(name string) error {
-	if name != "remote" && name != "member" {
-		return fmt.Errorf("invalid node type %q", name)
-	}
-	return nil
-}
+var checkCIBType = matching(regexp.MustCompile(`^(remote|member)$`), "node type")

@@ -114,11 +114,7 @@ const DepartureFile = "former-cluster.sha256"
 // other nodes' keys, also in clusterctl's copies. If the cluster lives on, the credentials of storage that the node does not need go too.
 // ca is the hash of the cluster's CA certificate. A node with another CA keeps everything, and fails if ca is "".
 func ReplacePVESecrets(ca string, clusterLivesOn bool) Op {
-	o := Op{Kind: KindReplacePVESecrets, Name: ca}
-	if clusterLivesOn {
-		o.N = 1
-	}
-	return o
+	return Op{Kind: KindReplacePVESecrets, Name: ca, N: oneIf(clusterLivesOn)}
 }
 
 // ClusterCAOf returns the ca of ReplacePVESecrets.
@@ -143,15 +139,8 @@ func checkNodeDirectory(name string) error {
 	return nil
 }
 
-var nodeDirectories = regexp.MustCompile(`^\w[\w-]*( \w[\w-]*)*$`)
-
 // checkNodeDirectories refuses names that the shell would expand, or that would lead out of /etc/pve/nodes.
-func checkNodeDirectories(names string) error {
-	if names != "" && !nodeDirectories.MatchString(names) {
-		return fmt.Errorf("invalid node names %q", names)
-	}
-	return nil
-}
+var checkNodeDirectories = matching(regexp.MustCompile(`^(\w[\w-]*( \w[\w-]*)*)?$`), "node names")
 
 // checkAddress refuses all but an IP address.
 func checkAddress(text string) error {

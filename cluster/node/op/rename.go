@@ -1,7 +1,6 @@
 package op
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -78,17 +77,7 @@ func StayingFilesOf(o Op) []string {
 const plainName = `\w[\w.-]*`
 
 var (
-	checkHostNames = checkNamesBy(`(` + plainName + `)?`)
-	checkNamePair  = checkNamesBy(plainName + ` ` + plainName)
-	checkRehoming  = checkNamesBy(`\w[\w-]* \w[\w-]*( (qemu-server|lxc)/\d+\.conf)*`)
+	checkHostNames = matching(regexp.MustCompile(`^(`+plainName+`)?$`), "node names")
+	checkNamePair  = matching(regexp.MustCompile(`^`+plainName+` `+plainName+`$`), "node names")
+	checkRehoming  = matching(regexp.MustCompile(`^\w[\w-]* \w[\w-]*( (qemu-server|lxc)/\d+\.conf)*$`), "node names")
 )
-
-// checkNamesBy returns a check that refuses an Op.Name unless all of it matches a pattern.
-func checkNamesBy(pattern string) func(string) error {
-	return func(names string) error {
-		if !regexp.MustCompile(`^` + pattern + `$`).MatchString(names) {
-			return fmt.Errorf("invalid node names %q", names)
-		}
-		return nil
-	}
-}

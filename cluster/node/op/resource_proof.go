@@ -1,7 +1,6 @@
 package op
 
 import (
-	"fmt"
 	"regexp"
 	"time"
 
@@ -50,12 +49,5 @@ func WatchResources() Op { return Op{Kind: KindWatchResources} }
 // RetryResources clears the node's new failures that keep one of the resources from running.
 func RetryResources(ids []string) Op { return Op{Kind: KindRetryResources, Name: join(ids)} }
 
-var resourceWords = regexp.MustCompile(`^([\pL_][\pL\pN_.:-]*( |$))*$`)
-
 // CheckResourceWords checks the Name of these Ops.
-func CheckResourceWords(text string) error {
-	if !resourceWords.MatchString(text) {
-		return fmt.Errorf("invalid list of resources %q", text)
-	}
-	return nil
-}
+var CheckResourceWords = matching(regexp.MustCompile(`^([\pL_][\pL\pN_.:-]*( |$))*$`), "list of resources")

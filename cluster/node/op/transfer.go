@@ -179,11 +179,7 @@ func (c IDChange) name() string { return c.Type + ":" + c.Old + ":" + c.New }
 // ChangeGuestID protects the guest's backups and reserves the new id. It then shuts the guest down, renames its volumes and
 // files, updates its linked clones, and starts it again if it ran.
 func ChangeGuestID(c IDChange) Op {
-	o := Op{Kind: KindChangeGuestID, Name: c.name(), Base: c.Config}
-	if c.IsRunning {
-		o.N = 1
-	}
-	return o
+	return Op{Kind: KindChangeGuestID, Name: c.name(), Base: c.Config, N: oneIf(c.IsRunning)}
 }
 
 // RestoreGuestID undoes ChangeGuestID from any point. It includes the volumes that the guest has got since.
@@ -197,9 +193,4 @@ func IDChangeOf(o Op) IDChange {
 	return IDChange{Type: match[1], Old: match[2], New: match[3], Config: o.Base, IsRunning: o.N == 1}
 }
 
-func checkIDChange(name string) error {
-	if !idChangeName.MatchString(name) {
-		return fmt.Errorf("invalid change of a guest ID %q", name)
-	}
-	return nil
-}
+var checkIDChange = matching(idChangeName, "change of a guest ID")

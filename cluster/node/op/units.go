@@ -31,11 +31,8 @@ func StartUnit(unit string) Op { return Op{Kind: KindStartUnit, Unit: unit} }
 // StopUnit stops the unit. It does not wait for a stop of Pacemaker or corosync that has stalled: see script/stalls.sh.
 func StopUnit(unit string) Op { return Op{Kind: KindStopUnit, Unit: unit} }
 
-// StopAndDisable stops the unit, and disables its start at boot.
-func StopAndDisable(unit string) Op { return StopAndDisableWith(unit, nil) }
-
-// StopAndDisableWith is StopAndDisable that also disables other units at boot, while the unit stops.
-func StopAndDisableWith(unit string, others []string) Op {
+// StopAndDisable stops the unit, and disables its start at boot. While it stops, the others are disabled too.
+func StopAndDisable(unit string, others []string) Op {
 	return Op{Kind: KindStopUnit, Unit: unit, Name: strings.Join(append([]string{"off"}, others...), " ")}
 }
 
