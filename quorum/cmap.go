@@ -3,8 +3,6 @@ package quorum
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -81,36 +79,23 @@ func (c Cmap) Str(key string) (string, bool) {
 // memberPrefixes are where members are found: 3.x, and 2.4.
 var memberPrefixes = []string{"runtime.members.", "runtime.totem.pg.mrp.srp.members."}
 
-// Members are the node ids of the partition's members, in order.
-func (c Cmap) Members() []uint32 {
-	return slices.Sorted(maps.Keys(c.memberPrefixes()))
-}
-
 // MemberVersions is the config_version that each member runs, by node id; 0 for
 // a member whose file has none. Nodes that have left are not in it, though
 // corosync keeps what they last ran.
 func (c Cmap) MemberVersions() map[uint32]uint64 {
 	versions := map[uint32]uint64{}
-	for id, prefix := range c.memberPrefixes() {
-		if v, ok := c.Uint(prefix + "config_version"); ok {
-			versions[id] = v
-		}
-	}
-	return versions
-}
-
-// memberPrefixes returns the beginning of each member's keys, by node id.
-func (c Cmap) memberPrefixes() map[uint32]string {
-	found := map[uint32]string{}
-	for key, v := range c {
+	for key, status := range c {
 		for _, prefix := range memberPrefixes {
-			id, ok := strings.CutPrefix(key, prefix)
+			id, isMember := strings.CutPrefix(key, prefix)
 			id, isStatus := strings.CutSuffix(id, ".status")
 			n, err := strconv.ParseUint(id, 10, 32)
-			if ok && isStatus && err == nil && v.Text == "joined" {
-				found[uint32(n)] = prefix + id + "."
+			if !isMember || !isStatus || err != nil || status.Text != "joined" {
+				continue
+			}
+			if v, ok := c.Uint(prefix + id + ".config_version"); ok {
+				versions[uint32(n)] = v
 			}
 		}
 	}
-	return found
+	return versions
 }

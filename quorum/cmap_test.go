@@ -82,16 +82,13 @@ func TestParseCmapRefusesWhatIsNotAKey(t *testing.T) {
 	}
 }
 
-func TestCmapMembers(t *testing.T) {
-	tests := map[string]struct {
-		members  []uint32
-		versions map[uint32]uint64
-	}{
-		"2.4.6/rrp-node-down.txt":  {[]uint32{1, 2}, map[uint32]uint64{1: 1, 2: 1}},
-		"3.0.1/knet-node-down.txt": {[]uint32{2, 3}, map[uint32]uint64{2: 1, 3: 1}},
-		"3.1.2/knet-3-nodes.txt":   {[]uint32{1, 2, 3}, map[uint32]uint64{1: 7, 2: 7, 3: 7}},
-		"3.1.7/knet-3-nodes.txt":   {[]uint32{1, 2, 3}, map[uint32]uint64{1: 7, 2: 7, 3: 7}},
-		"3.1.7/knet-node-down.txt": {[]uint32{1, 2}, map[uint32]uint64{1: 7, 2: 7}},
+func TestCmapMemberVersions(t *testing.T) {
+	tests := map[string]map[uint32]uint64{
+		"2.4.6/rrp-node-down.txt":  {1: 1, 2: 1},
+		"3.0.1/knet-node-down.txt": {2: 1, 3: 1},
+		"3.1.2/knet-3-nodes.txt":   {1: 7, 2: 7, 3: 7},
+		"3.1.7/knet-3-nodes.txt":   {1: 7, 2: 7, 3: 7},
+		"3.1.7/knet-node-down.txt": {1: 7, 2: 7},
 	}
 	for name, want := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -99,10 +96,7 @@ func TestCmapMembers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(want.members, c.Members()); diff != "" {
-				t.Errorf("members (-want +got)\n%s", diff)
-			}
-			if diff := cmp.Diff(want.versions, c.MemberVersions()); diff != "" {
+			if diff := cmp.Diff(want, c.MemberVersions()); diff != "" {
 				t.Errorf("versions (-want +got)\n%s", diff)
 			}
 		})
@@ -124,7 +118,7 @@ func FuzzParseCmap(f *testing.F) {
 			c.Uint(key)
 			c.Str(key)
 		}
-		if len(c.MemberVersions()) > len(c.Members()) {
+		if len(c.MemberVersions()) > strings.Count(string(out), "joined") {
 			t.Error("versions of nodes that are not members")
 		}
 	})

@@ -10,37 +10,19 @@ import (
 )
 
 func TestParsePeers(t *testing.T) {
-	path := func(link int, from, to string, mtu int) quorum.Path {
-		return quorum.Path{Link: link, From: from, To: to, Connected: true, MTU: mtu}
+	knet := []quorum.Path{
+		{Peer: 2, Link: 0, MTU: 1446}, {Peer: 2, Link: 1, MTU: 1446},
+		{Peer: 3, Link: 0, MTU: 1446}, {Peer: 3, Link: 1, MTU: 1446},
 	}
-	both := func(link1 bool) quorum.Peers {
-		p := quorum.Peers{NodeID: 1, Transport: "knet", Reachable: []quorum.Reachable{
-			{NodeID: 2, Paths: []quorum.Path{path(0, "10.70.0.1", "10.70.0.2", 1446), path(1, "10.71.0.1", "10.71.0.2", 1446)}},
-			{NodeID: 3, Paths: []quorum.Path{path(0, "10.70.0.1", "10.70.0.3", 1446), path(1, "10.71.0.1", "10.71.0.3", 1446)}},
-		}}
-		p.Reachable[0].Paths[1].Connected = link1
-		return p
-	}
-	tests := map[string]quorum.Peers{
-		"3.1.2/knet-3-nodes-peers.txt":   both(true),
-		"3.1.2/knet-link-down-peers.txt": both(false),
-		"3.1.2/udp-3-nodes-peers.txt": {NodeID: 1, Transport: "udp", Reachable: []quorum.Reachable{
-			{NodeID: 2, Paths: []quorum.Path{path(0, "", "10.70.0.2", 1410)}},
-			{NodeID: 3, Paths: []quorum.Path{path(0, "", "10.70.0.3", 1410)}},
-		}},
-		"3.1.7/knet-3-nodes-peers.txt":   both(true),
-		"3.1.7/knet-link-down-peers.txt": both(false),
-		"3.1.7/knet-alone-peers.txt":     {NodeID: 1, Transport: "knet"},
-		"3.1.7/udpu-node-down-peers.txt": {NodeID: 3, Transport: "udpu", Reachable: []quorum.Reachable{
-			{NodeID: 2, Paths: []quorum.Path{path(0, "", "10.70.0.2", 1410)}},
-		}},
-		"3.1.10/knet-sctp-peers.txt": {NodeID: 1, Transport: "knet", Reachable: []quorum.Reachable{
-			{NodeID: 2, Paths: []quorum.Path{
-				path(0, "10.70.0.1", "10.70.0.2", 1397),
-				{Link: 3, From: "fd00:73::1", To: "fd00:73::2"},
-			}},
-			{NodeID: 40000, Paths: []quorum.Path{path(0, "10.70.0.1", "10.70.0.40", 1397)}},
-		}},
+	tests := map[string][]quorum.Path{
+		"3.1.2/knet-3-nodes-peers.txt":   knet,
+		"3.1.2/knet-link-down-peers.txt": knet,
+		"3.1.2/udp-3-nodes-peers.txt":    {{Peer: 2, MTU: 1410}, {Peer: 3, MTU: 1410}},
+		"3.1.7/knet-3-nodes-peers.txt":   knet,
+		"3.1.7/knet-link-down-peers.txt": knet,
+		"3.1.7/knet-alone-peers.txt":     nil,
+		"3.1.7/udpu-node-down-peers.txt": {{Peer: 2, MTU: 1410}},
+		"3.1.10/knet-sctp-peers.txt":     {{Peer: 2, MTU: 1397}, {Peer: 2, Link: 3}, {Peer: 40000, MTU: 1397}},
 	}
 	for name, want := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -77,15 +59,13 @@ func TestParsePeersRefusesWhatIsNotAnAnswer(t *testing.T) {
 func FuzzParsePeers(f *testing.F) {
 	seed(f, "cfgtool/*/*.txt")
 	f.Fuzz(func(t *testing.T, out []byte) {
-		p, err := quorum.ParsePeers(out)
+		paths, err := quorum.ParsePeers(out)
 		if err != nil {
 			return
 		}
-		for _, r := range p.Reachable {
-			for _, path := range r.Paths {
-				if path.Link < 0 || path.MTU < 0 || strings.ContainsAny(path.From+path.To, " \n") {
-					t.Errorf("path %+v", path)
-				}
+		for _, path := range paths {
+			if path.Link < 0 || path.MTU < 0 {
+				t.Errorf("path %+v", path)
 			}
 		}
 	})

@@ -41,14 +41,12 @@ func parseLinkStats(sec map[string]Section) ([]LinkStat, error) {
 	// Before 3.1.1 corosync-cfgtool has no -n, and only some versions call that an error.
 	if text, err := sec["peers"].Text(); err == nil && text != "" {
 		// The shell removed the empty line at the end, which the parser needs.
-		peers, err := quorum.ParsePeers([]byte(text + "\n\n"))
+		paths, err := quorum.ParsePeers([]byte(text + "\n\n"))
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range peers.Reachable {
-			for _, p := range r.Paths {
-				at(r.NodeID, p.Link).MTU = p.MTU
-			}
+		for _, p := range paths {
+			at(p.Peer, p.Link).MTU = p.MTU
 		}
 	}
 	r := script.NewReader(sec)
