@@ -46,7 +46,10 @@ type collidingSite struct {
 	bystander counter
 }
 
-var addWithNewIDs = []string{"-H", "n1", "--yes", "add", "n3", "--keep-guests", "--guest-id", "auto", "--guest-id", "200=210"}
+// addWithAutoIDs accepts that the permissions on /vms and on the pool become permissions on single guests.
+var addWithAutoIDs = slices.Concat(addWithGuests, []string{"--guest-id", "auto", "--accept", "own-settings:n3"})
+
+var addWithNewIDs = slices.Concat(addWithAutoIDs, []string{"--guest-id", "200=210", "--yes"})
 
 func newCollidingSite(t *testing.T) collidingSite {
 	s := newPVESite(t, 3)
@@ -94,7 +97,7 @@ func TestNodePVEGuestsGetFreeIDs(t *testing.T) {
 	s.On("n3", "qm suspend 100 && echo 'ide2: local:iso/gone.iso,media=cdrom' >>/etc/pve/local/qemu-server/100.conf")
 	s.Mentions(s.Must(cli.ExitFailed, addWithGuests...), "--guest-id auto", "qm resume 100", "local:iso/gone.iso")
 	s.On("n3", "sed -i /^ide2:/d /etc/pve/local/qemu-server/100.conf && qm resume 100")
-	s.Mentions(s.Must(cli.ExitUsage, "-H", "n1", "add", "n3", "--keep-guests", "--guest-id", "auto"), "--yes")
+	s.Mentions(s.Must(cli.ExitUsage, addWithAutoIDs...), "--yes")
 	s.Shows(cli.ExitOK, append(addWithNewIDs, "--dry-run")...)
 
 	steps := s.stepsOf(addWithNewIDs...)

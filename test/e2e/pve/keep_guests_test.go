@@ -16,7 +16,10 @@ import (
 	"clusterctl/test/lab"
 )
 
-var addWithGuests = []string{"-H", "n1", "add", "n3", "--keep-guests"}
+// acceptBackups accepts that the backup job of a usedMachine will not cover its guests on other nodes, which lack its storage.
+const acceptBackups = "--accept=guest-backups"
+
+var addWithGuests = []string{"-H", "n1", "add", "n3", "--keep-guests", acceptBackups}
 
 // usedMachine is a standalone machine on which guests run.
 type usedMachine struct {
@@ -190,7 +193,7 @@ func TestNodePVEKeepGuestsIsUndoneAfterEachStep(t *testing.T) {
 func TestNodePVECreateKeepsGuests(t *testing.T) {
 	s := newPVESite(t, 2)
 	m := s.useMachine("n2")
-	create := []string{"create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--keep-guests"}
+	create := []string{"create", "prod", "n1", "n2", "--link", s.Net(1).String(), "--keep-guests", acceptBackups}
 
 	s.step("a resume does not drop a new guest", func(s pveSite) {
 		s.killAfter("guests-n2", create...)
@@ -241,7 +244,7 @@ systemctl start pve-firewall`)
 	s.Await("the firewall protects the VM", func() bool { return strings.Contains(s.On("n3", listRules), "--dport 22") })
 	rules := s.On("n3", listRules)
 
-	join := fmt.Sprintf("clusterctl --yes join %s --link0 %s --keep-guests 2>&1", s.letLogIn("n3"), s.Node("n3").Addr(1))
+	join := fmt.Sprintf("clusterctl --yes join %s --link0 %s --keep-guests %s 2>&1", s.letLogIn("n3"), s.Node("n3").Addr(1), acceptBackups)
 	out := s.On("n3", join)
 	t.Log(out)
 	s.Mentions(site.Result{Out: out}, "the firewall for vm:100 may be inactive for a few seconds")
