@@ -210,14 +210,6 @@ func (c *Client) noteReached(name, address string) {
 	}
 }
 
-// asError returns the problems as an error, or nil if there are none.
-func asError(ps problem.Problems) error {
-	if len(ps) == 0 {
-		return nil
-	}
-	return ps
-}
-
 // complete is Complete, or changes nothing if that is nil.
 func (c *Client) complete(command howto.CommandLine) howto.CommandLine {
 	if c.Complete == nil {

@@ -196,11 +196,9 @@ func (c *Client) runApplied(ctx context.Context, p *AppliedPlan, file *desired.F
 	checked.Approve = func(ctx context.Context, t *Task) (bool, error) {
 		deviation := p.forecast.Outline.Deviation(desired.OutlineOf(t.Plan, t.View))
 		if deviation != "" {
-			var ps problem.Problems
-			ps.Add(problem.CodeChanged, "", howto.Step("Run apply again to review the updated plans"),
-				"the plan to %s has changed since it was shown: %s", p.What, deviation)
 			t.attempt.IsPlanned = false // nobody was asked
-			return false, ps
+			return false, problem.Refusal(problem.CodeChanged, "", howto.Step("Run apply again to review the updated plans"),
+				"the plan to %s has changed since it was shown: %s", p.What, deviation)
 		}
 
 		bothHaveDevice := file.Device != nil && t.View.HasDevice()

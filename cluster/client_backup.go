@@ -53,7 +53,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	t := &Task{}
 	a, err := backupfile.Parse(s.Archive)
 	if err != nil {
-		return t, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", howto.None, "cannot read the backup: %v", err)}
+		return t, problem.Refusal(problem.CodeBadBackup, "", howto.None, "cannot read the backup: %v", err)
 	}
 
 	if err := c.nameMachines(ctx, s.Nodes); err != nil {

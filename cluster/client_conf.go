@@ -31,10 +31,8 @@ func planConfWithKey(s planner.ConfSpec, v *view.View) (_ *node.Plan, err error)
 func (c *Client) ReplaceConf(ctx context.Context, seeds []node.PlanNode, base []byte, s planner.ConfSpec) (*Task, error) {
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) {
 		if !bytes.Equal(v.Conf.Bytes(), base) {
-			var ps problem.Problems
-			ps.Add(problem.CodeChanged, "", howto.Step("Make your changes again in the current file"),
+			return nil, problem.Refusal(problem.CodeChanged, "", howto.Step("Make your changes again in the current file"),
 				"the cluster's corosync.conf changed while you were editing it")
-			return nil, ps
 		}
 		return planConfWithKey(s, v)
 	})

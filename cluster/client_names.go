@@ -35,7 +35,7 @@ func (c *Client) nameMachines(ctx context.Context, specs []machine.NodeSpec) err
 
 	ps := machine.OwnNames(unnamed, facts, nil, nil)
 	copyNames(specs, unnamed)
-	return asError(ps)
+	return ps.Err()
 }
 
 // nameMembers names the machines that were given by their address and are in the cluster of t already. A machine that

@@ -190,10 +190,9 @@ func pickOperation(ops []*operation.Operation, id string) (*operation.Operation,
 	if id != "" {
 		return nil, fmt.Errorf("operation %s is not open on any reachable node", id)
 	}
-	var ps problem.Problems
 	if len(ops) > 1 {
-		ps.Add(problem.CodeUsage, "", howto.Step("Specify one of them by its id"),
+		return nil, problem.Refusal(problem.CodeUsage, "", howto.Step("Specify one of them by its id"),
 			"multiple operations are open: %s", strings.Join(ids, ", "))
 	}
-	return nil, asError(ps)
+	return nil, nil
 }

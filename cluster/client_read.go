@@ -66,7 +66,7 @@ func (c *Client) History(ctx context.Context, seeds []node.PlanNode) (all []plan
 		unread := advice.WhyUnread(v, node.PartJournal)
 		isJournalRead := func(f *node.Facts) bool { return f.Knows(node.PartJournal) }
 		if !slices.ContainsFunc(v.ReachedFacts(), isJournalRead) {
-			return asError(unread)
+			return unread.Err()
 		}
 		for _, p := range unread {
 			c.warn(p)

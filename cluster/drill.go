@@ -66,8 +66,8 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 	lasts := cmp.Or(s.For, time.Minute)
 	deadline, hasDeadline := ctx.Deadline()
 	if hasDeadline && time.Until(deadline) < lasts+op.DrillLead {
-		return nil, problem.Problems{problem.New(problem.Error, problem.CodeBadOption, "", howto.Step("Increase --timeout"),
-			"the timeout is too short for a drill of %s", lasts)}
+		return nil, problem.Refusal(problem.CodeBadOption, "", howto.Step("Increase --timeout"),
+			"the timeout is too short for a drill of %s", lasts)
 	}
 
 	var w *drill.Watch

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // Severity says whether a Problem makes a command fail or is only a warning.
@@ -35,6 +36,11 @@ type Problem struct {
 // New makes a problem with the message that format and args give.
 func New(severity Severity, code Code, node string, remedy howto.Remedy, format string, args ...any) Problem {
 	return Problem{Severity: severity, Code: code, Node: node, Message: fmt.Sprintf(format, args...)}.With(remedy)
+}
+
+// Refusal returns one error with the message that format and args give.
+func Refusal(code Code, node string, remedy howto.Remedy, format string, args ...any) Problems {
+	return Problems{New(Error, code, node, remedy, format, args...)}
 }
 
 // With returns the problem with another remedy.
@@ -82,13 +88,7 @@ func (ps Problems) Error() string {
 
 // Errors returns the problems that are not warnings.
 func (ps Problems) Errors() Problems {
-	var out Problems
-	for _, p := range ps {
-		if p.Severity != Warning {
-			out = append(out, p)
-		}
-	}
-	return out
+	return lists.Filter(ps, func(p Problem) bool { return p.Severity != Warning })
 }
 
 // Has reports whether one of the problems has a code of class c.

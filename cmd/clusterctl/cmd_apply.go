@@ -198,12 +198,10 @@ func (o *applyOptions) askToApply(ctx context.Context, conn *connect.Connector, 
 		return nil
 	}
 	if o.prompt.canAsk("apply") != nil { // with -o json or --quiet, nothing else says what --yes would allow
-		var ps problem.Problems
 		remedy := howto.Join(howto.Step("Use --yes to confirm"),
 			howto.Or("Alternatively, run apply on a terminal, and do not pipe the file to it"))
-		ps.Add(problem.CodeNeedsYes, "", remedy,
+		return problem.Refusal(problem.CodeNeedsYes, "", remedy,
 			"apply requires confirmation before %s, but no terminal is available", problem.AndList(asking))
-		return ps
 	}
 	return o.prompt.askToContinue(ctx, strings.Join(questions, " "))
 }
@@ -391,7 +389,7 @@ func (o *exportOptions) exportConf(ctx context.Context) error {
 		return err
 	}
 	if len(conf.errs) > 0 || conf.Root().Section("totem") == nil {
-		return confProblem(problem.CodeConfErrors, howto.Step("To list the errors, run", proposal("conf", "check", "--file", o.file)),
+		return problem.Refusal(problem.CodeConfErrors, "", howto.Step("To list the errors, run", proposal("conf", "check", "--file", o.file)),
 			"cannot export %s: not a valid corosync configuration", conf.displayName())
 	}
 	if o.release == "" {

@@ -318,7 +318,7 @@ func (o *restoreOptions) readBackup(ctx context.Context, file string) ([]byte, *
 	if errors.Is(err, backupfile.ErrNoKey) {
 		remedy = "Use --key to specify the private key file. An SSH agent cannot decrypt backups."
 	}
-	return nil, nil, problem.Problems{problem.New(problem.Error, problem.CodeBadBackup, "", howto.Say(remedy), "%s: %v", file, err)}
+	return nil, nil, problem.Refusal(problem.CodeBadBackup, "", howto.Say(remedy), "%s: %v", file, err)
 }
 
 // printBackup prints what is in a backup.

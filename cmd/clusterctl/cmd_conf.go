@@ -93,9 +93,9 @@ func readPlainFile(ctx context.Context, in io.Reader, path, kind string) ([]byte
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil:
-		return nil, confProblem(problem.CodeConfFile, howto.None, "%v", err)
+		return nil, problem.Refusal(problem.CodeConfFile, "", howto.None, "%v", err)
 	case len(data) > maxConf:
-		return nil, confProblem(problem.CodeConfFile, howto.Step("Check that you specified the correct file"),
+		return nil, problem.Refusal(problem.CodeConfFile, "", howto.Step("Check that you specified the correct file"),
 			"%s is too large to be a valid %s (the limit is %d bytes)", displayName(path), kind, maxConf)
 	}
 	return data, nil
@@ -142,14 +142,12 @@ var carriageReturn = regexp.MustCompile(`\r[^\n]`)
 // warnOfErrors warns if the parser of release r refuses the file, or does not read it as it was meant.
 func warnOfErrors(ui *console, f *confFile, r corosyncconf.Release) {
 	if f.savedAs != "" {
-		ui.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-			Message: fmt.Sprintf("%s is encoded as %s, which corosync cannot read", f.displayName(), f.savedAs),
-			Remedy:  howto.Step("Save the file as UTF-8 without a byte order mark")}})
+		ui.warn(problem.CodeConfErrors, howto.Step("Save the file as UTF-8 without a byte order mark"),
+			"%s is encoded as %s, which corosync cannot read", f.displayName(), f.savedAs)
 	}
 	if carriageReturn.Match(f.data) {
-		ui.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-			Message: f.displayName() + " contains a bare carriage return (CR), which corosync does not treat as a line break",
-			Remedy:  howto.Step("Convert the file to Unix line endings (LF)")}})
+		ui.warn(problem.CodeConfErrors, howto.Step("Convert the file to Unix line endings (LF)"),
+			"%s contains a bare carriage return (CR), which corosync does not treat as a line break", f.displayName())
 	}
 
 	findings := f.Check(corosyncconf.Target{Release: r})
@@ -175,22 +173,15 @@ func warnOfFinding(ui *console, f *confFile, r corosyncconf.Release, format stri
 	if finding.Line > 0 {
 		message = fmt.Sprintf("%d:%d: %s", finding.Line, finding.Col, message)
 	}
-	ui.printProblems(problem.Problems{problem.Problem{Severity: problem.Warning,
-		Message: fmt.Sprintf(format, f.displayName(), message)}.With(howto.Step("For details, run", proposal(check...)))})
+	ui.warn("", howto.Step("For details, run", proposal(check...)), format, f.displayName(), message)
 }
 
 // warnOfCorosync1 warns if a file for corosync 1 is read for release r.
 func warnOfCorosync1(ui *console, f *confFile, r corosyncconf.Release) {
 	if f.IsForCorosync1() {
-		ui.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "",
-			howto.Step("Verify the result against the corosync.conf(5) man page for corosync 1"),
-			"%s appears to be written for corosync 1, which is not supported; assuming corosync %s", f.displayName(), r)})
+		ui.warn(problem.CodeConfFile, howto.Step("Verify the result against the corosync.conf(5) man page for corosync 1"),
+			"%s appears to be written for corosync 1, which is not supported; assuming corosync %s", f.displayName(), r)
 	}
-}
-
-// confProblem is an error with a code and a remedy.
-func confProblem(code problem.Code, remedy howto.Remedy, format string, args ...any) error {
-	return problem.Problems{problem.Problem{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...)}.With(remedy)}
 }
 
 // releaseFlag adds --for.
@@ -239,8 +230,7 @@ func warnOfGuess(ui *console, flag string, f *confFile, r corosyncconf.Release) 
 	if r != corosyncconf.V24 {
 		format = "%s appears to be written for corosync 2.4, but the changes require a newer version; assuming corosync %s"
 	}
-	ui.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfFile, "", howto.Step("Use --for to specify the corosync version"),
-		format, f.displayName(), r)})
+	ui.warn(problem.CodeConfFile, howto.Step("Use --for to specify the corosync version"), format, f.displayName(), r)
 }
 
 // fileFlag adds --file.

@@ -101,7 +101,7 @@ func releaseHere(ui *console, m *corosyncconf.Machine) corosyncconf.Release {
 		text = fmt.Sprintf("the installed corosync version (%d.%d) is not recognized; checking against corosync %s",
 			m.Version[0], m.Version[1], corosyncconf.V31)
 	}
-	ui.printProblems(problem.Problems{{Severity: problem.Warning, Message: text}})
+	ui.warn("", howto.None, "%s", text)
 	return corosyncconf.V31
 }
 

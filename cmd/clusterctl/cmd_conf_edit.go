@@ -115,7 +115,7 @@ func (o *confEditOptions) reviewDraft(ctx context.Context, r review) (answer byt
 	case o.prompt.yes || o.runner.dryRun:
 		return 'y', false, nil
 	case !o.prompt.canInteract() && len(r.warnings) > 0:
-		return 0, false, confProblem(problem.CodeNeedsYes, howto.Step("Use --yes to accept the warnings"),
+		return 0, false, problem.Refusal(problem.CodeNeedsYes, "", howto.Step("Use --yes to accept the warnings"),
 			"the changes require confirmation because of the warnings, but no terminal is available")
 	case o.prompt.canInteract() && (r.question != "" || len(r.warnings) > 0):
 		question := cmp.Or(r.question, "Continue?")
@@ -132,7 +132,7 @@ func keepDraft(ui *console, d *editfile.Draft, err error) error {
 		return err
 	}
 	if _, there := os.Stat(d.Path); there == nil {
-		ui.printProblems(problem.Problems{{Severity: problem.Warning, Message: "your changes were saved to " + d.Path}})
+		ui.warn("", howto.None, "your changes were saved to %s", d.Path)
 	}
 	return err
 }
@@ -142,9 +142,9 @@ func (o *confEditOptions) runEditor(ctx context.Context, d *editfile.Draft) erro
 	editor, named := editfile.FindEditor(o.env.LookupEnv)
 	switch {
 	case editor == "":
-		return confProblem(problem.CodeConfFile, howto.Step("Set the EDITOR environment variable"), "no text editor found")
+		return problem.Refusal(problem.CodeConfFile, "", howto.Step("Set the EDITOR environment variable"), "no text editor found")
 	case !named && (!o.ui.InTTY || !o.ui.OutTTY):
-		return confProblem(problem.CodeNeedsYes, howto.Step("Set EDITOR to a non-interactive program that modifies the file passed to it"),
+		return problem.Refusal(problem.CodeNeedsYes, "", howto.Step("Set EDITOR to a non-interactive program that modifies the file passed to it"),
 			"cannot run the editor %s without a terminal", editor)
 	}
 	stdout := o.env.Out
@@ -165,7 +165,7 @@ func (o *confEditOptions) runEditor(ctx context.Context, d *editfile.Draft) erro
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		return confProblem(problem.CodeConfFile, howto.None, "the editor %s failed: %v", editor, err)
+		return problem.Refusal(problem.CodeConfFile, "", howto.None, "the editor %s failed: %v", editor, err)
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (o *confEditOptions) confEditFile(ctx context.Context) error {
 		after, r = f.Clone(), releaseFor(o.release, f.File)
 	} else if version := f.ConfigVersion(); version > 0 {
 		if err := after.SetConfigVersion(version + 1); err != nil {
-			return keepDraft(o.ui, d, confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err))
+			return keepDraft(o.ui, d, problem.Refusal(problem.CodeConfEdit, "", howto.None, "%s: %v", f.displayName(), err))
 		}
 	}
 	warnOfGuess(o.ui, o.release, f, r)
@@ -235,8 +235,7 @@ func (o *confEditOptions) confEditCluster(ctx context.Context) error {
 			return v
 		}
 		if wanted.ConfigVersion() != seen.Conf.ConfigVersion() {
-			o.ui.printProblems(problem.Problems{{Severity: problem.Warning,
-				Message: "ignoring your change to config_version; clusterctl increments it automatically"}})
+			o.ui.warn("", howto.None, "ignoring your change to config_version; clusterctl increments it automatically")
 		}
 		changes := corosyncconf.Compare(seen.Conf, wanted, r)
 		v.show = func() error {

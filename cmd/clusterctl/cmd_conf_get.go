@@ -69,7 +69,7 @@ func (o *confGetOptions) run(c *cobra.Command, list []string) error {
 }
 
 // badPath returns the error for a path, or for a value at a path, that makes no sense.
-func badPath(err error) error { return confProblem(problem.CodeBadPath, howto.None, "%v", err) }
+func badPath(err error) error { return problem.Refusal(problem.CodeBadPath, "", howto.None, "%v", err) }
 
 func confGet(ui *console, f *confFile, path *corosyncconf.KeyPath, r corosyncconf.Release) error {
 	warnOfCorosync1(ui, f, r)
@@ -77,9 +77,9 @@ func confGet(ui *console, f *confFile, path *corosyncconf.KeyPath, r corosynccon
 	found, err := settingsAt(f.File, path)
 	switch {
 	case errors.Is(err, corosyncconf.ErrNoNode):
-		return confProblem(problem.CodeNotSet, howto.None, "%s: %v", f.displayName(), err)
+		return problem.Refusal(problem.CodeNotSet, "", howto.None, "%s: %v", f.displayName(), err)
 	case err != nil:
-		return confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err)
+		return problem.Refusal(problem.CodeConfEdit, "", howto.None, "%s: %v", f.displayName(), err)
 	case path != nil && len(found) == 0:
 		return notSet(f.displayName(), *path, r)
 	case ui.json():
@@ -146,7 +146,7 @@ func notSet(name string, path corosyncconf.KeyPath, r corosyncconf.Release) erro
 		if misspelled, ok := errors.AsType[*text.MisspellingError](err); ok {
 			message += ": " + misspelled.Hint
 		}
-		return confProblem(problem.CodeNotSet, howto.None, "%s", message)
+		return problem.Refusal(problem.CodeNotSet, "", howto.None, "%s", message)
 	}
-	return confProblem(problem.CodeNotSet, howto.Say(remedy), "%s is not set in %s", path, name)
+	return problem.Refusal(problem.CodeNotSet, "", howto.Say(remedy), "%s is not set in %s", path, name)
 }

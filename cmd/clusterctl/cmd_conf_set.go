@@ -212,7 +212,7 @@ func (o *confEditOptions) editConf(c *cobra.Command) error {
 			return usageText("--for requires --file; on a cluster, the corosync version is detected automatically")
 		}
 		if slices.ContainsFunc(o.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" }) {
-			return confProblem(problem.CodeBadPath, howto.Step("Omit totem.config_version"),
+			return problem.Refusal(problem.CodeBadPath, "", howto.Step("Omit totem.config_version"),
 				"cannot change totem.config_version on a cluster; clusterctl increments it automatically")
 		}
 		s := o.confSpec()
@@ -236,10 +236,8 @@ func (o *confEditOptions) editConf(c *cobra.Command) error {
 		return edit.err
 	}
 	if was, is := f.ConfigVersion(), after.ConfigVersion(); is < was {
-		o.ui.printProblems(problem.Problems{{Severity: problem.Warning,
-			Message: fmt.Sprintf("%s: config_version decreases from %d to %d; corosync exits if other nodes have a higher version",
-				f.displayName(), was, is),
-			Remedy: howto.Step("Use a higher value, or omit totem.config_version to increment it automatically")}})
+		o.ui.warn("", howto.Step("Use a higher value, or omit totem.config_version to increment it automatically"),
+			"%s: config_version decreases from %d to %d; corosync exits if other nodes have a higher version", f.displayName(), was, is)
 	}
 	return o.saveConf(f, after, edit.release)
 }
@@ -277,10 +275,10 @@ func warnOfUnfinishedConversion(ui *console, f *confFile, after *corosyncconf.Fi
 	isError := func(f corosyncconf.Finding) bool { return f.Severity == corosyncconf.Bad }
 	added := corosyncconf.Worse(f.File, after, corosyncconf.Target{Release: corosyncconf.V24})
 	if i := slices.IndexFunc(added, isError); i >= 0 && slices.ContainsFunc(after.Check(corosyncconf.Target{Release: r}), isError) {
-		ui.printProblems(problem.Problems{problem.New(problem.Warning, problem.CodeConfErrors, "",
+		ui.warn(problem.CodeConfErrors,
 			howto.Join(howto.Step("Revert the change, or finish converting the file"),
 				howto.Step("To list the remaining errors, run", proposal("conf", "check", "--for", r.String(), "--file", f.path))),
-			"%s is not yet valid for corosync %s, and is no longer valid for 2.4: %s", f.displayName(), r, added[i].Message)})
+			"%s is not yet valid for corosync %s, and is no longer valid for 2.4: %s", f.displayName(), r, added[i].Message)
 	}
 }
 
@@ -297,8 +295,8 @@ func warnIfStillRejected(ui *console, f *confFile, after *corosyncconf.File, r c
 // saveConf writes an edited file. With --dry-run it prints what would be written.
 func (o *confEditOptions) saveConf(f *confFile, after *corosyncconf.File, r corosyncconf.Release) error {
 	if f.savedAs != "" && !bytes.Equal(after.Bytes(), f.Bytes()) {
-		o.ui.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-			Message: fmt.Sprintf("%s will be converted to UTF-8, because corosync cannot read %s", f.displayName(), f.savedAs)}})
+		o.ui.warn(problem.CodeConfErrors, howto.None,
+			"%s will be converted to UTF-8, because corosync cannot read %s", f.displayName(), f.savedAs)
 	}
 	warnOfUnfinishedConversion(o.ui, f, after, r)
 	warnIfStillRejected(o.ui, f, after, r)
@@ -323,17 +321,17 @@ func (o *confEditOptions) applyToCopy(f *confFile, r corosyncconf.Release) (*cor
 		remedy := howto.Join(
 			howto.Step("Fix the syntax errors first. To list them, run", proposal("conf", "check", "--file", f.path)),
 			howto.Or("Alternatively, use --force to edit the file anyway"))
-		return nil, confProblem(problem.CodeConfErrors, remedy, "%v; cannot determine which section each key belongs to", f.errs[i])
+		return nil, problem.Refusal(problem.CodeConfErrors, "", remedy, "%v; cannot determine which section each key belongs to", f.errs[i])
 	}
 	after := f.Clone()
 	after.EditFor(r)
 	if err := o.applyChanges(after); err != nil {
-		return nil, confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err)
+		return nil, problem.Refusal(problem.CodeConfEdit, "", howto.None, "%s: %v", f.displayName(), err)
 	}
 	setsVersion := slices.ContainsFunc(o.changes, func(c confSetting) bool { return c.path.String() == "totem.config_version" })
 	if !setsVersion && !bytes.Equal(after.Bytes(), f.Bytes()) {
 		if err := after.BumpVersion(); err != nil {
-			return nil, confProblem(problem.CodeConfEdit, howto.None, "%s: %v", f.displayName(), err)
+			return nil, problem.Refusal(problem.CodeConfEdit, "", howto.None, "%s: %v", f.displayName(), err)
 		}
 	}
 	return after, nil
@@ -364,11 +362,11 @@ func (f *confFile) checkIsConf(r corosyncconf.Release, force bool) error {
 		if force {
 			return nil
 		}
-		return confProblem(problem.CodeConfFile,
+		return problem.Refusal(problem.CodeConfFile, "",
 			howto.Join(howto.Step("Check that you specified the correct file"), howto.Or("To begin a new configuration in this file, use --force")),
 			"%s is empty, or contains only comments", f.displayName())
 	}
-	return confProblem(problem.CodeConfFile, howto.Step("Check that you specified the correct file"),
+	return problem.Refusal(problem.CodeConfFile, "", howto.Step("Check that you specified the correct file"),
 		"%s does not look like a corosync.conf: it has no totem section, nor any setting that corosync reads", f.displayName())
 }
 
@@ -377,7 +375,7 @@ func (f *confFile) checkCharacters(r corosyncconf.Release) error {
 	for _, x := range f.Check(corosyncconf.Target{Release: r}) {
 		isHidden := x.Code == corosyncconf.CodeLineEnd || x.Code == corosyncconf.CodeInvisible
 		if isHidden && x.RefusedBy != corosyncconf.Accepted {
-			return confProblem(problem.CodeConfErrors, howto.Say(x.Remedy), "%s:%d:%d: %s", f.displayName(), x.Line, x.Col, x.Message)
+			return problem.Refusal(problem.CodeConfErrors, "", howto.Say(x.Remedy), "%s:%d:%d: %s", f.displayName(), x.Line, x.Col, x.Message)
 		}
 	}
 	return nil
@@ -468,7 +466,7 @@ func (o *confEditOptions) writeConf(f *confFile, after []byte) error {
 		return nil
 	}
 	if err := editfile.Replace(f.path, f.data, after); err != nil {
-		return confProblem(problem.CodeConfFile, writeRemedy(f.path, err), "cannot write %s: %v", f.path, err)
+		return problem.Refusal(problem.CodeConfFile, "", writeRemedy(f.path, err), "cannot write %s: %v", f.path, err)
 	}
 	return nil
 }

@@ -63,9 +63,8 @@ func (o *confShowOptions) run(c *cobra.Command, _ []string) error {
 	warnOfCorosync1(o.ui, f, r)
 	warnOfErrors(o.ui, f, r)
 	if !hasSetting.Match(f.data) {
-		o.ui.printProblems(problem.Problems{{Severity: problem.Warning, Code: problem.CodeConfErrors,
-			Message: f.displayName() + " is empty; showing corosync's default values",
-			Remedy:  howto.Step("Add a configuration to the file, or copy corosync.conf from another node")}})
+		o.ui.warn(problem.CodeConfErrors, howto.Step("Add a configuration to the file, or copy corosync.conf from another node"),
+			"%s is empty; showing corosync's default values", f.displayName())
 	}
 	if o.ui.json() {
 		return o.ui.printJSON(newConfJSON(f.path, f.ConfigIn(r), r))

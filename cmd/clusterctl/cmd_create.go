@@ -187,14 +187,11 @@ func (o *createOptions) readSpec(args []string) error {
 // readPvecmOptions adds the options that are written as for pvecm create.
 func (o *createOptions) readPvecmOptions() problem.Problems {
 	var ps problem.Problems
-	bad := func(code problem.Code, remedy, format string, args ...any) {
-		ps = append(ps, problem.Problem{Severity: problem.Error, Code: code, Message: fmt.Sprintf(format, args...), Remedy: howto.Say(remedy)})
-	}
 
 	s := &o.spec
 	if len(s.Nodes) != 1 {
 		if o.hasPvecmOptions() {
-			bad(problem.CodeBadOption, "Specify these options for each node, in the form NAME,link0=ADDR,id=N,votes=N.",
+			ps.Add(problem.CodeBadOption, "", howto.Step("Specify these options for each node, in the form NAME,link0=ADDR,id=N,votes=N"),
 				"--linkN, --ringN_addr, --bindnetN_addr, --nodeid and --votes are only valid for a single-node cluster")
 		}
 		return ps
@@ -216,7 +213,7 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 		}
 		// In corosync 2, bindnetN_addr names the node's network. The address is enough to find it.
 		if o.bindnet[n] != "" && only.Links[n] == "" {
-			bad(problem.CodeBadOption, fmt.Sprintf("Specify the address with --ring%d_addr ADDR.", n),
+			ps.Add(problem.CodeBadOption, "", howto.Step(fmt.Sprintf("Specify the address with --ring%d_addr ADDR", n)),
 				"--bindnet%d_addr requires the node's address on that link", n)
 		}
 	}
@@ -224,14 +221,14 @@ func (o *createOptions) readPvecmOptions() problem.Problems {
 	if o.nodeid != "" {
 		id, err := machine.ParseID(o.nodeid)
 		if err != nil {
-			bad(problem.CodeBadID, "Use a node id between 1 and 65535.", "--nodeid: %v", err)
+			ps.Add(problem.CodeBadID, "", howto.Step("Use a node id between 1 and 65535"), "--nodeid: %v", err)
 		}
 		only.ID = id
 	}
 	if o.votes != "" {
 		v, err := machine.ParseVotes(o.votes)
 		if err != nil {
-			bad(problem.CodeBadVotes, "Give the node at least 1 vote.", "--votes: %v", err)
+			ps.Add(problem.CodeBadVotes, "", howto.Step("Give the node at least 1 vote"), "--votes: %v", err)
 		} else {
 			only.Votes = &v
 		}
@@ -339,16 +336,14 @@ func (o *createOptions) checkNameGiven(ctx context.Context, name string, list []
 	if isLikeNode := isSimilarName(name, nodes) || interactive && isHostName(ctx, name); !isLikeNode {
 		return nil
 	}
-	p := problem.Problem{Severity: problem.Error, Code: problem.CodeNeedsYes,
-		Message: fmt.Sprintf("the cluster name may be missing: this would create a cluster named %s with %s",
-			name, problem.NamesOrCount(nodes))}.With(howto.Join(
+	const message = "the cluster name may be missing: this would create a cluster named %s with %s"
+	remedy := howto.Join(
 		howto.Step("Specify the cluster name before the nodes", proposal(append([]string{"create", "NAME", name}, list...)...)),
-		howto.If(fmt.Sprintf("If %s really is the cluster name, use --yes to confirm it", name))))
+		howto.If(fmt.Sprintf("If %s really is the cluster name, use --yes to confirm it", name)))
 	if !interactive && !o.runner.dryRun {
-		return problem.Problems{p}
+		return problem.Refusal(problem.CodeNeedsYes, "", remedy, message, name, problem.NamesOrCount(nodes))
 	}
-	p.Severity = problem.Warning
-	o.ui.printProblems(problem.Problems{p})
+	o.ui.warn(problem.CodeNeedsYes, remedy, message, name, problem.NamesOrCount(nodes))
 	return o.prompt.askToContinue(ctx, fmt.Sprintf("Use %s as the cluster name?", name))
 }
 

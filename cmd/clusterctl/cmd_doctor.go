@@ -231,7 +231,7 @@ func (o *doctorOptions) fixCall() clientCall[*cluster.Diagnosis] {
 
 			isApproved, err := approve(ctx, t)
 			if errors.Is(err, errDeclined) {
-				o.ui.printProblems(problem.Problems{{Severity: problem.Warning, Message: err.Error()}})
+				o.ui.warn("", howto.None, "%v", err)
 				return false, nil
 			}
 			if err == nil && o.runner.dryRun {

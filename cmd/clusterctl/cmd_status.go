@@ -438,9 +438,7 @@ func (o *nodesOptions) run(c *cobra.Command, _ []string) error {
 		return err
 	}
 	if s.Quorum.QuoratePartitions > 1 {
-		var splitBrain problem.Problems
-		splitBrain.Report(true, s.Problems[0])
-		o.ui.printProblems(splitBrain)
+		o.ui.warn(s.Problems[0].Code, s.Problems[0].Remedy, "%s", s.Problems[0].Message)
 	}
 	if err := printNodes(o.ui, s); err != nil {
 		return err

@@ -71,21 +71,17 @@ func warnOfNodes(ui *console, confs []status.NodeConf) {
 	for _, c := range confs {
 		switch {
 		case !c.Reached:
-			p := problem.OfNode(c.Node, c.Err)
-			p.Severity = problem.Warning
-			ps = append(ps, p)
+			ps.Report(true, problem.OfNode(c.Node, c.Err))
 		case c.File == nil:
-			ps = append(ps, problem.Problem{
-				Severity: problem.Warning, Code: problem.CodeConfigInvalid, Node: c.Node, Message: whyUnknown(c),
-			}.With(howto.Step("Copy the cluster's configuration to the node", proposal("conf", "sync"))))
+			remedy := howto.Step("Copy the cluster's configuration to the node", proposal("conf", "sync"))
+			ps.Warn(problem.CodeConfigInvalid, c.Node, remedy, "%s", whyUnknown(c))
 		case !c.Same:
 			others = append(others, c.Node)
 		}
 	}
 	if others != nil {
-		ps = append(ps, problem.Problem{Severity: problem.Warning, Code: problem.CodeConfigDrift,
-			Message: fmt.Sprintf("corosync.conf on %s differs from the cluster's configuration", strings.Join(others,
-				", "))}.With(howto.Step("To see the differences, run", proposal("conf", "diff"))))
+		ps.Warn(problem.CodeConfigDrift, "", howto.Step("To see the differences, run", proposal("conf", "diff")),
+			"corosync.conf on %s differs from the cluster's configuration", strings.Join(others, ", "))
 	}
 	ui.printProblems(ps)
 }
@@ -172,7 +168,7 @@ func (o *confGetOptions) confGetCluster(ctx context.Context, path *corosyncconf.
 	const name = "the cluster's corosync.conf"
 	values, err := status.Values(v, path)
 	if err != nil {
-		return confProblem(problem.CodeConfEdit, howto.None, "%s: %v", name, err)
+		return problem.Refusal(problem.CodeConfEdit, "", howto.None, "%s: %v", name, err)
 	}
 	var confs []status.NodeConf
 	var files []keyOnNode
@@ -191,7 +187,7 @@ func (o *confGetOptions) confGetCluster(ctx context.Context, path *corosyncconf.
 	}
 	if path != nil && len(values.Settings) == 0 {
 		if len(slices.Compact(effective)) == 1 { // all nodes agree
-			return confProblem(problem.CodeNotSet, howto.Step(fmt.Sprintf("The value currently in effect is %s", effective[0])),
+			return problem.Refusal(problem.CodeNotSet, "", howto.Step(fmt.Sprintf("The value currently in effect is %s", effective[0])),
 				"%s is not set in %s", path, name)
 		}
 		return notSet(name, *path, r)

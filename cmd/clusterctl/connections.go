@@ -10,7 +10,7 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/access/pvekeys"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
 
@@ -129,7 +129,7 @@ func (conns *connections) warnOfSSHConfig(d *ssh.Dialer) {
 
 	for _, warning := range d.ConfigWarnings() {
 		if !slices.Contains(printed, warning) {
-			conns.ui.printProblems(problem.Problems{{Severity: problem.Warning, Message: warning}})
+			conns.ui.warn("", howto.None, "%s", warning)
 			printed = append(printed, warning)
 		}
 	}

@@ -99,6 +99,11 @@ func (ui *console) printTextTo(w io.Writer, text string) error {
 	return err
 }
 
+// warn prints one warning that is about no node.
+func (ui *console) warn(code problem.Code, remedy howto.Remedy, format string, args ...any) {
+	ui.printProblems(problem.Problems{problem.New(problem.Warning, code, "", remedy, format, args...)})
+}
+
 // printKept names the copy of a replaced file, if there is one.
 func (ui *console) printKept(kept string) {
 	if kept != "" && !ui.json() {

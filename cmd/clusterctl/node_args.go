@@ -36,9 +36,8 @@ func parseNodes(list []string) ([]machine.NodeSpec, problem.Problems) {
 	for _, arg := range list {
 		names := strings.Split(arg, ",")
 		if len(names) > 1 && !slices.ContainsFunc(names, func(name string) bool { return !isSimilarName(name, names[:1]) }) {
-			return nil, problem.Problems{{Severity: problem.Error, Code: problem.CodeBadNodeSpec,
-				Message: fmt.Sprintf("invalid node %q: nodes must be separated by spaces, not commas", arg),
-				Remedy:  howto.Say(fmt.Sprintf("Specify the nodes as %s.", strings.Join(names, " ")))}}
+			return nil, problem.Refusal(problem.CodeBadNodeSpec, "", howto.Step("Specify the nodes as "+strings.Join(names, " ")),
+				"invalid node %q: nodes must be separated by spaces, not commas", arg)
 		}
 	}
 	return machine.ParseNodes(list)
@@ -56,14 +55,12 @@ func checkAddresses(nodes []machine.NodeSpec) problem.Problems {
 		for link := range view.MaxLink + 1 {
 			addr := n.Links[link]
 			if _, err := netip.ParseAddr(addr); err != nil && likeAddress.MatchString(addr) {
-				ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadLink, Node: n.Name,
-					Message: fmt.Sprintf("invalid IP address in link%d=%s", link, addr),
-					Remedy:  howto.Say(fmt.Sprintf("Specify a valid address, such as link%d=10.0.0.1.", link))})
+				ps.Add(problem.CodeBadLink, n.Name, howto.Step(fmt.Sprintf("Specify a valid address, such as link%d=10.0.0.1", link)),
+					"invalid IP address in link%d=%s", link, addr)
 			}
 		}
 		if port := invalidPort(n.SSH); port != "" {
-			ps = append(ps, problem.Problem{Severity: problem.Error, Code: problem.CodeBadNodeSpec, Node: n.Name,
-				Message: fmt.Sprintf("invalid port %q in ssh=%s", port, n.SSH), Remedy: howto.Step("Use a port between 1 and 65535")})
+			ps.Add(problem.CodeBadNodeSpec, n.Name, howto.Step("Use a port between 1 and 65535"), "invalid port %q in ssh=%s", port, n.SSH)
 		}
 	}
 	return ps

@@ -36,9 +36,8 @@ func (prompt *prompter) canAsk(what string) error {
 	if prompt.yes || prompt.dryRun || prompt.canInteract() {
 		return nil
 	}
-	return problem.Problems{{Severity: problem.Error, Code: problem.CodeNeedsYes,
-		Message: fmt.Sprintf("%s requires confirmation, but no terminal is available", what),
-		Remedy:  howto.Step("Use --yes to proceed without confirmation")}}
+	return problem.Refusal(problem.CodeNeedsYes, "", howto.Step("Use --yes to proceed without confirmation"),
+		"%s requires confirmation, but no terminal is available", what)
 }
 
 // askToContinue asks for confirmation. If the answer is no, it returns errDeclined. See canAsk.

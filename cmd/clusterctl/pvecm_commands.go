@@ -202,7 +202,7 @@ func (o *addOptions) offerJoin(c *cobra.Command, host string) error {
 		howto.Step(fmt.Sprintf("To add %s to a cluster, specify an existing member with -H", host),
 			o.inv.retyped(c, []string{"-H", "MEMBER", "add", host})),
 	)
-	return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "", remedy, noClusterMessage, o.target.contacts().Dir)}
+	return problem.Refusal(problem.CodeNoCluster, "", remedy, noClusterMessage, o.target.contacts().Dir)
 }
 
 // refuseFingerprint refuses pvecm's --fingerprint. Ignoring it would skip a check that the admin has asked for.

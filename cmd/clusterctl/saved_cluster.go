@@ -21,15 +21,13 @@ import (
 
 // savedSeeds returns the nodes of a saved cluster, and a connector with the saved settings.
 func (conns *connections) savedSeeds(ctx context.Context, name string) (*connect.Connector, []node.PlanNode, error) {
-	var ps problem.Problems
 	contacts := conns.target.contacts()
 	names, err := contacts.Names(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, unknownCluster(contacts, name)
 	}
 	if err != nil {
-		ps.Add(problem.CodeNoCluster, "", howto.Step("Fix the file, or use -H to specify any node in the cluster"), "%v", err)
-		return nil, nil, ps
+		return nil, nil, problem.Refusal(problem.CodeNoCluster, "", howto.Step("Fix the file, or use -H to specify any node in the cluster"), "%v", err)
 	}
 
 	conns.target.useSavedSudo(name)
@@ -38,10 +36,10 @@ func (conns *connections) savedSeeds(ctx context.Context, name string) (*connect
 		return nil, nil, err
 	}
 	if len(names) == 0 {
-		ps.Add(problem.CodeNoCluster, "", howto.Say(`Add a line such as "Host n1" for each node, or use -H to specify any node in the cluster.`),
+		remedy := howto.Step(`Add a line such as "Host n1" for each node, or use -H to specify any node in the cluster`)
+		return nil, nil, problem.Refusal(problem.CodeNoCluster, "", remedy,
 			"no nodes found in %s: the file has no Host line with a plain hostname (comments, patterns and Include are ignored)",
 			contacts.Path(name))
-		return nil, nil, ps
 	}
 
 	conn.Cluster = name
@@ -126,8 +124,7 @@ func unknownCluster(contacts contacts.Folder, name string) error {
 		remedy = howto.Join(howto.Step(fmt.Sprintf("Select one of the saved clusters: %s", strings.Join(known, ", "))),
 			howto.Step("For any other cluster, use -H to specify one of its nodes"))
 	}
-	return problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNoCluster,
-		Message: fmt.Sprintf("unknown cluster %s: %s does not exist", name, contacts.Path(name))}.With(remedy)}
+	return problem.Refusal(problem.CodeNoCluster, "", remedy, "unknown cluster %s: %s does not exist", name, contacts.Path(name))
 }
 
 // addressBook returns what keeps the files of known clusters right. conn has carried out the task.
@@ -156,9 +153,9 @@ func (conns *connections) checkNewName(ctx context.Context, conn *connect.Connec
 	}
 	path := conns.target.contacts().Path(name)
 	if !conns.prompt.yes && (conns.dryRun || !conns.prompt.canInteract()) {
-		return problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNameTaken,
-			Message: fmt.Sprintf("you already have a saved cluster named %s (%s)", name, why)}.With(howto.Join(howto.Step("Choose a different name"),
-			howto.Or(fmt.Sprintf("Alternatively, use --yes to replace the saved connection settings. The old file is kept as %s.bak", path))))}
+		remedy := howto.Join(howto.Step("Choose a different name"),
+			howto.Or(fmt.Sprintf("Alternatively, use --yes to replace the saved connection settings. The old file is kept as %s.bak", path)))
+		return problem.Refusal(problem.CodeNameTaken, "", remedy, "you already have a saved cluster named %s (%s)", name, why)
 	}
 	question := fmt.Sprintf(
 		"You already have a saved cluster named %s (%s). Create the new cluster and replace the saved connection settings?", name, why)

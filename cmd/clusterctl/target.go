@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"os/user"
@@ -101,14 +100,13 @@ func (target *clusterTarget) onlySavedCluster() (string, error) {
 
 	switch len(known) {
 	case 0:
-		return "", problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNoCluster,
-			Message: fmt.Sprintf(noClusterMessage, contacts.Dir)}.With(howto.Step("Specify any cluster node with -H, for example", proposal("-H", "n1", "status")))}
+		remedy := howto.Step("Specify any cluster node with -H, for example", proposal("-H", "n1", "status"))
+		return "", problem.Refusal(problem.CodeNoCluster, "", remedy, noClusterMessage, contacts.Dir)
 	case 1:
 		return known[0], nil
 	default:
-		return "", problem.Problems{problem.Problem{Severity: problem.Error, Code: problem.CodeNoCluster,
-			Message: "no cluster specified, and several are saved: " + strings.Join(known,
-				", ")}.With(howto.Step("Select a cluster with -c, for example", proposal("-c", known[0], "status")))}
+		remedy := howto.Step("Select a cluster with -c, for example", proposal("-c", known[0], "status"))
+		return "", problem.Refusal(problem.CodeNoCluster, "", remedy, "no cluster specified, and several are saved: %s", strings.Join(known, ", "))
 	}
 }
 

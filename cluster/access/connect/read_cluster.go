@@ -151,10 +151,8 @@ func (r *nodeReader) checkCluster(conf *corosyncconf.File) error {
 	if len(others) == 0 || name == "" && hasSeed {
 		return nil
 	}
-	var ps problem.Problems
-	ps.Add(problem.CodeNoCluster, "", howto.Step("Use -H HOST to specify a node in the intended cluster"),
+	return problem.Refusal(problem.CodeNoCluster, "", howto.Step("Use -H HOST to specify a node in the intended cluster"),
 		"the nodes saved for cluster %s now belong to cluster %s, and node %s is not one of its members", r.Cluster, name, others[0])
-	return ps
 }
 
 func notClustered(facts []*node.Facts) error {

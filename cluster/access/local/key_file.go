@@ -19,11 +19,9 @@ import (
 // corosync does not accept a key of that size.
 func NewKey(size int) ([]byte, error) {
 	if size < node.MinKeySize || size > node.MaxKeySize {
-		var ps problem.Problems
-		ps.Add(problem.CodeBadOption, "",
+		return nil, problem.Refusal(problem.CodeBadOption, "",
 			howto.Say(fmt.Sprintf("Specify a size from %d to %d bytes. The default is %d.", node.MinKeySize, node.MaxKeySize, node.KeySize)),
 			"corosync does not support a key size of %d bytes", size)
-		return nil, ps
 	}
 	key := make([]byte, size)
 	if _, err := rand.Read(key); err != nil {
@@ -59,8 +57,8 @@ func WriteKey(path string, key []byte) error {
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		remedy := howto.Step("Create the directory on this machine", howto.Local(ssh.Quote("mkdir", "-p", filepath.Dir(path))))
-		return problem.Problems{problem.New(problem.Error, problem.CodeFailed, "", remedy,
-			"cannot write the key: directory %s does not exist", filepath.Dir(path))}
+		return problem.Refusal(problem.CodeFailed, "", remedy,
+			"cannot write the key: directory %s does not exist", filepath.Dir(path))
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write the key: %w", err)

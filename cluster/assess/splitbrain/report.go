@@ -38,9 +38,7 @@ func Find(v *view.View) problem.Problems {
 		howto.If("If a partition cannot be stopped this way, power off its nodes"),
 		howto.Step("Then repair the network, and check the data before you start those nodes again"))
 
-	var ps problem.Problems
-	ps.Add(problem.CodeSplitBrain, "", howto.Join(remedy...), "split brain: %s each have quorum", problem.AndList(names))
-	return ps
+	return problem.Refusal(problem.CodeSplitBrain, "", howto.Join(remedy...), "split brain: %s each have quorum", problem.AndList(names))
 }
 
 // howToStopSide says what runs in a partition, and how to stop it.

@@ -51,13 +51,11 @@ func CheckReturnedNodes(v *view.View, left *node.Plan, id string) problem.Proble
 		return nil
 	}
 
-	var ps problem.Problems
-	ps.Add(problem.CodeSecondQuorum, "",
+	return problem.Refusal(problem.CodeSecondQuorum, "",
 		howto.Join(howto.Step("Roll back the operation instead", howto.Tool("op", "undo", id)),
 			howto.Or("Alternatively, power those nodes off, and run this command again")),
 		"lowering the expected votes now could cause a split brain: the plan assumes that corosync is not running on %s",
 		problem.NamesOrCount(returned))
-	return ps
 }
 
 // unlistedMembers returns the members of a partition that corosync.conf no longer lists.

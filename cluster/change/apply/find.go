@@ -31,9 +31,9 @@ func (f *forecaster) findCluster(ctx context.Context, seeds []node.PlanNode) err
 		}
 	}
 	if len(ofFile) == 0 {
-		return problem.Problems{problem.New(problem.Error, problem.CodeNoCluster, "",
+		return problem.Refusal(problem.CodeNoCluster, "",
 			howto.Step("List the nodes in the file, or specify a cluster node with -H"),
-			"cannot locate the cluster: the file does not list any nodes")}
+			"cannot locate the cluster: the file does not list any nodes")
 	}
 	if err := f.readClusterFrom(ctx, ofFile); !isNoCluster(err) {
 		return err

@@ -140,10 +140,8 @@ func (f *forecaster) planAll(ctx context.Context) ([]*Plan, error) {
 			return nil, err
 		}
 		if repeats[p.Step.What]++; repeats[p.Step.What] > maxRepeats || len(p.Plan.Steps) == 0 {
-			var ps problem.Problems
-			ps.Add(problem.CodeDifferent, "", howto.Step("Check the file for conflicting settings"),
+			return nil, problem.Refusal(problem.CodeDifferent, "", howto.Step("Check the file for conflicting settings"),
 				"the plan to %s would not bring the cluster in line with the file: %s", p.Step.What, c.Differences[0].Words)
-			return nil, ps
 		}
 		if len(plans) == 0 { // the later ones are checked when their turn has come
 			if err := preflight.Check(ctx, p.Plan, p.View, p.Facts, f.nodes); err != nil {

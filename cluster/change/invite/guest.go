@@ -62,10 +62,8 @@ func Claim(id string) (_ *Invitation, release func() error, err error) {
 	free := filepath.Join(invitationsDir, filepath.Base(id), "invitation")
 	taken := free + ".taken"
 	if err := os.Rename(free, taken); errors.Is(err, fs.ErrNotExist) {
-		var ps problem.Problems
 		remedy := howto.If("If the other machine fails to join, create a new invitation", howto.Tool("invite"))
-		ps.Add(problem.CodeHeld, "", remedy, "this invitation is already being used by another machine")
-		return nil, nil, ps
+		return nil, nil, problem.Refusal(problem.CodeHeld, "", remedy, "this invitation is already being used by another machine")
 	} else if err != nil {
 		return nil, nil, fmt.Errorf("failed to claim the invitation: %w", err)
 	}

@@ -228,10 +228,8 @@ func PlanFile(s File, v *view.View, networks []Host) (*node.Plan, error) {
 	if s.File != nil && len(s.Nodes) == 0 {
 		here := slices.IndexFunc(v.Nodes, func(n view.Node) bool { return n.Local && n.Conf != nil })
 		if here < 0 {
-			var ps problem.Problems
-			ps.Add(problem.CodeBadOption, "", howto.Step("Use --node to specify which node the file is for"),
+			return nil, problem.Refusal(problem.CodeBadOption, "", howto.Step("Use --node to specify which node the file is for"),
 				"no node was specified, and this machine is not a cluster node")
-			return nil, ps
 		}
 		t.nodes = []string{v.Nodes[here].Name}
 	}

@@ -61,8 +61,8 @@ func (a *adding) planVotes(nodes []corosyncconf.Node) error {
 		return err
 	}
 	if len(losses) > 0 && losses[0].IsBrief {
-		return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, nodes[0].Label(), a.howToAfford(nodes[0]),
-			"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))}
+		return problem.Refusal(problem.CodeQuorum, nodes[0].Label(), a.howToAfford(nodes[0]),
+			"giving this node %s now would make the cluster lose quorum briefly", problem.CountOf(nodes[0].Votes, "vote"))
 	}
 
 	what := fmt.Sprintf(text.SingularOrPlural(len(nodes), "give %s its vote", "give %s their votes"), problem.AndList(view.LabelsOf(nodes)))

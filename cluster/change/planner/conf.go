@@ -238,12 +238,10 @@ func (r *rollout) prepareLinks(changes []corosyncconf.Change, wanted *corosyncco
 	lost := lists.Without(oldLinks, untouched)
 	connecting := lists.Filter(r.linksAfter, func(link int) bool { return slices.Contains(untouched, link) })
 	if len(lost) > 0 && len(connecting) == 0 && len(r.members) > 1 {
-		var ps problem.Problems
-		ps.Add(problem.CodeLinkDown, "",
+		return problem.Refusal(problem.CodeLinkDown, "",
 			howto.Join(howto.Step("Repair the other links first"),
 				howto.Or("Alternatively, add a new link", howto.Tool("link", "add", "N", "CIDR"))),
 			"cannot remove %s: no other link currently connects all members", andLinks(lost))
-		return ps
 	}
 
 	r.linksAfter = connecting

@@ -76,9 +76,9 @@ func (r *rollout) checkRestartsAfterReload(conf *corosyncconf.File) error {
 	reloaded := r.tryReload(r.forecast(), conf, nil).after
 	for _, m := range r.members {
 		if left := r.tallyAfterStop(reloaded, m.ID); !left.Quorate {
-			return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, m.Name, howToRegainVotes(r.view),
+			return problem.Refusal(problem.CodeQuorum, m.Name, howToRegainVotes(r.view),
 				"this change resets the expected votes, so restarting the node would cause a loss of quorum (%d of %d votes left, %d required)",
-				left.Votes, left.Expected, left.Quorum)}
+				left.Votes, left.Expected, left.Quorum)
 		}
 	}
 	return nil

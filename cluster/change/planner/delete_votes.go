@@ -117,10 +117,8 @@ func (d *deleting) refuseBesideTieBreaker(name string) error {
 		remedy = howto.Join(remedy, howto.Or("Alternatively, use --force to accept a brief loss of quorum"))
 	}
 
-	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, name, remedy,
+	return problem.Refusal(problem.CodeQuorum, name, remedy,
 		"with auto_tie_breaker enabled, removing this node's vote would make the remaining node lose quorum briefly")
-	return ps
 }
 
 // voteChange returns by how much the expected votes change when the nodes
@@ -155,11 +153,9 @@ func (d *deleting) refuseForQuorum(left quorum.Tally) error {
 			howto.Or("Use --force to continue anyway; the cluster may then have no quorum until more nodes are online"))
 	}
 
-	var ps problem.Problems
-	ps.Add(problem.CodeQuorum, "", remedy,
+	return problem.Refusal(problem.CodeQuorum, "", remedy,
 		"the cluster would lose quorum without %s (%d of %d votes left, %d required)",
 		problem.AndList(leaving), left.Votes, left.Expected, left.Quorum)
-	return ps
 }
 
 // canForceQuorum reports whether the command's --force overrides a loss of quorum. That of park does not.

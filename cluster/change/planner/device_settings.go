@@ -53,11 +53,9 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 
 	now := view.TallyWith(r.conf.Config(), r.members)
 	if r.quorate && !now.Quorate {
-		var ps problem.Problems
-		ps.Add(problem.CodeQuorum, "", howToRegainVotes(r.view),
+		return problem.Refusal(problem.CodeQuorum, "", howToRegainVotes(r.view),
 			"cannot restart corosync-qdevice without losing quorum (%d of %d votes without the quorum device, %d required)",
 			now.Votes, now.Expected, now.Quorum)
-		return ps
 	}
 
 	all := node.MemberNames(r.members)

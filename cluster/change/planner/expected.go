@@ -204,10 +204,8 @@ func refuseSecondQuorum(v *view.View, part *view.Partition, votes int) problem.P
 		howto.Step("The cluster is still running on "+others+". To find out why "+here+" cannot join, run", howto.Tool("doctor")),
 		switchSides)
 
-	var ps problem.Problems
-	ps.Add(problem.CodeSecondQuorum, "", remedy,
+	return problem.Refusal(problem.CodeSecondQuorum, "", remedy,
 		"lowering the expected votes of %s could cause a split brain: %s already has quorum", text.PlusList(own), text.PlusList(quorate))
-	return ps
 }
 
 // checkAskedIsPlaced refuses to change the only known partition if the admin has chosen a node that may be in another one.

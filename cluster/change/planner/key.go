@@ -228,10 +228,8 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 		return nil, nil
 	}
 	if totem.KeyFile != node.KeyPath {
-		var ps problem.Problems
-		ps.Add(problem.CodeKeyElsewhere, "", howto.Say(fmt.Sprintf("Move the authkey to %s on every node first.", node.KeyPath)),
+		return nil, problem.Refusal(problem.CodeKeyElsewhere, "", howto.Say(fmt.Sprintf("Move the authkey to %s on every node first.", node.KeyPath)),
 			"totem.keyfile points to a non-default location (%s)", totem.KeyFile)
-		return nil, ps
 	}
 
 	var last error
@@ -247,15 +245,13 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 	}
 
 	if last == nil {
-		var ps problem.Problems
-		ps.Add(problem.CodeKeyDrift, "",
+		return nil, problem.Refusal(problem.CodeKeyDrift, "",
 			howto.Join(
 				howto.If("If the cluster should be running, start it", howto.Tool("start", "--all")),
 				howto.OrIf("If the cluster should stay stopped, do the following instead"),
 				advice.SyncFromMost(v),
 			),
 			"the cluster uses encryption, but %s could not be read from any running member", node.KeyPath)
-		return nil, ps
 	}
 	return nil, last
 }

@@ -23,15 +23,13 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 			node := *l.v.ByID(n.ID)
 			name := l.v.ServiceName(&node)
 			if name == "" {
-				var ps problem.Problems
-				ps.Add(problem.CodeConfigInvalid, n.Label(),
+				return problem.Refusal(problem.CodeConfigInvalid, n.Label(),
 					howto.Join(
 						advice.HowToReach(l.v, &node, howto.Step("Bring the node back online")),
 						howto.Or("Alternatively, set the name manually",
 							howto.Tool("conf", "set", fmt.Sprintf("nodelist.node[%d].name", n.ID), "NAME")),
 					),
 					"multiple links require node names, but this node has no name in corosync.conf and is unreachable")
-				return ps
 			}
 			if err := setPath(f, name, "nodelist.node[%d].name", n.ID); err != nil {
 				return err

@@ -303,7 +303,7 @@ func LockOutAfter(failed *node.Plan, v *view.View) (*node.Plan, error) {
 		r := newRollout(v, v.NewPlan(), rollouts)
 		r.plan.Command, r.plan.KeepsKey = failed.Command+" (lock-out after its rollback)", failed.KeepsKey
 		if obstacle := r.findLockOutObstacle(runningVersion(failed), append(held, v.Conf)...); obstacle != "" {
-			return nil, problem.Problems{problem.New(problem.Error, problem.CodeOwed, "", howto.None, "%s", obstacle)}
+			return nil, problem.Refusal(problem.CodeOwed, "", howto.None, "%s", obstacle)
 		}
 		return r, r.planLockOut()
 	})

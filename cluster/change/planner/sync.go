@@ -578,9 +578,7 @@ func checkMembersShareKey(v *view.View) error {
 		return nil
 	}
 
-	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, "", advice.HowToSyncKey(v), "cannot determine which authkey is correct: the members have different keys")
-	return ps
+	return problem.Refusal(problem.CodeKeyDrift, "", advice.HowToSyncKey(v), "cannot determine which authkey is correct: the members have different keys")
 }
 
 // checkKeyOfOutsider refuses to spread the key of a node outside the main partition, if the members
@@ -599,12 +597,10 @@ func checkKeyOfOutsider(v *view.View, n *view.Node) error {
 		return nil
 	}
 
-	var ps problem.Problems
-	ps.Add(problem.CodeKeyDrift, n.Name,
+	return problem.Refusal(problem.CodeKeyDrift, n.Name,
 		howto.Step("First copy the cluster's authkey to the node, then synchronize again with that node as the source",
 			advice.SyncCommand(v), howto.Tool("conf", "sync", "--from", n.Name)),
 		"the node's authkey differs from the one that the members are using")
-	return ps
 }
 
 // hasOtherKey reports whether a node is known to lack the key with this hash. If its key could not be

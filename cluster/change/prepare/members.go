@@ -31,8 +31,8 @@ func PlanOpenPorts(ctx context.Context, v *view.View, nodes map[string]node.Node
 		}
 	}
 	if len(p.Steps) == 0 {
-		return nil, problem.Problems{problem.New(problem.Error, problem.CodeFirewall, "", howto.Step("Run the commands that doctor shows"),
-			"cannot change the firewall rule that blocks corosync on %s", problem.AndList(names))}
+		return nil, problem.Refusal(problem.CodeFirewall, "", howto.Step("Run the commands that doctor shows"),
+			"cannot change the firewall rule that blocks corosync on %s", problem.AndList(names))
 	}
 	return p, nil
 }

@@ -80,8 +80,8 @@ func (d *Drill) CheckAgain(ctx context.Context, v *view.View, nodes map[string]n
 	}
 	now, err := d.describeUntested(ctx, v, nodes)
 	if err == nil && now != d.untested {
-		return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", howto.Step("Run the command again"),
-			"the cluster has changed since the drill was planned; the new forecast is: %s", now)}
+		return problem.Refusal(problem.CodeChanged, "", howto.Step("Run the command again"),
+			"the cluster has changed since the drill was planned; the new forecast is: %s", now)
 	}
 	return err
 }
