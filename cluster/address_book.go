@@ -67,11 +67,11 @@ func (b AddressBook) NoteMembers(ctx context.Context, v *view.View, came []node.
 // Follow keeps the saved cluster of the Connector up to date whenever the Connector reads the cluster. Nodes that other
 // tools or admins have added are saved, and those that they have removed are forgotten.
 func (b AddressBook) Follow() {
-	connect.OnMemberChanges(b.Connector, func(changes connect.MemberChanges) {
+	b.Connector.OnMemberChanges = func(changes connect.MemberChanges) {
 		names, ends := b.endpoints(changes.Came)
 		// No command depends on this: with an outdated file, it finds the same members.
 		_ = contacts.Update(b.Contacts, b.Connector.Cluster, names, ends, changes.Left)
-	})
+	}
 }
 
 // keepJumpHosts rewrites the endpoints whose jump host has left the cluster, and warns of them.
@@ -237,7 +237,7 @@ func notRemembered(err error) problem.Problems {
 	if err == nil {
 		return nil
 	}
-	return problem.Problems{{Severity: problem.Warning, Message: err.Error(), Remedy: howto.Step("Use -H instead of -c")}}
+	return problem.Problems{problem.New(problem.Warning, "", "", howto.Step("Use -H instead of -c"), "%v", err)}
 }
 
 // readKnown reads the facts of the nodes in k, and returns k with them.

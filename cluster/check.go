@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -34,14 +35,14 @@ func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s netcheck.Sp
 	}
 
 	fitness := check.Result()
-	fitness.Findings = c.withCommands(fitness.Findings)
+	fitness.Findings = fitness.Findings.WithCommands(c.Complete)
 	return fitness, nil
 }
 
 // beginCheck connects to the nodes that are to be checked. The caller closes them.
 func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s netcheck.Spec) (*netcheck.Check, map[string]node.Node, error) {
 	if len(s.Nodes) > 0 {
-		check, nodes, err := CheckNodes(ctx, c.Connector, s)
+		check, nodes, err := beginCheckOfNodes(ctx, c.Connector, s)
 		c.noteNewNames(nodes)
 		return check, nodes, err
 	}
@@ -54,70 +55,40 @@ func (c *Client) beginCheck(ctx context.Context, seeds []node.PlanNode, s netche
 	return netcheck.OfCluster(s, v), nodes, nil
 }
 
-// CheckNodes begins a check of nodes that are to form a cluster. It fails if none of them
+// beginCheckOfNodes begins a check of nodes that are to form a cluster. It fails if none of them
 // answers. The caller closes the nodes.
-func CheckNodes(ctx context.Context, conn *connect.Connector, s netcheck.Spec) (*netcheck.Check, map[string]node.Node, error) {
+func beginCheckOfNodes(ctx context.Context, conn *connect.Connector, s netcheck.Spec) (*netcheck.Check, map[string]node.Node, error) {
 	conn.NameLocalMachine(s.Nodes)
-	answers, nodes, err := readCandidates(ctx, conn, s)
+	hosts := planner.CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
+	answers := make([]connect.Machines, len(s.Nodes))
+	errs := make([]error, len(s.Nodes))
+	var wg sync.WaitGroup
+	for i, target := range machine.Targets(s.Nodes) { // separately, so that one that fails does not hide the others
+		wg.Go(func() {
+			answers[i], errs[i] = conn.ReadMachines(ctx, []node.PlanNode{target}, hosts, func(string, string) {})
+		})
+	}
+	wg.Wait()
 
 	answered := s
 	answered.Nodes = nil
+	nodes := map[string]node.Node{}
 	var facts []*node.Facts
 	var problems problem.Problems
 	for i, a := range answers {
-		problems = append(problems, a.problems...)
-		if a.facts != nil {
+		maps.Copy(nodes, a.Nodes)
+		problems = append(problems, problem.ProblemsOf(errs[i])...)
+		if errs[i] == nil {
 			answered.Nodes = append(answered.Nodes, s.Nodes[i])
-			facts = append(facts, a.facts)
+			facts = append(facts, a.Facts...)
 		}
 	}
 	if len(facts) == 0 {
-		return nil, nodes, err
+		return nil, nodes, node.JoinErrors(errs...)
 	}
 
 	if slices.ContainsFunc(answered.Nodes, machine.IsUnnamed) {
 		problems = append(problems, machine.OwnNames(answered.Nodes, facts, nodes, nil)...)
 	}
 	return netcheck.OfNodes(answered, facts, planner.Founding(answered, facts), problems), nodes, nil
-}
-
-// candidateAnswer has the facts of a machine that is checked, or the reasons why there are none.
-type candidateAnswer struct {
-	facts    *node.Facts
-	problems problem.Problems
-}
-
-// readCandidates reads all machines of a check at once. The answers are in the order of s.Nodes.
-func readCandidates(ctx context.Context, conn *connect.Connector, s netcheck.Spec) ([]candidateAnswer, map[string]node.Node, error) {
-	hosts := planner.CreateSpec{Nodes: s.Nodes, Links: s.Links}.Names()
-	targets := machine.Targets(s.Nodes)
-	index := map[string]int{}
-	for i, t := range targets {
-		index[t.Name] = i
-	}
-
-	answers := make([]candidateAnswer, len(s.Nodes))
-	nodes := map[string]node.Node{}
-	var mu sync.Mutex
-	err := node.Each(targets, func(t node.PlanNode) error {
-		answer := &answers[index[t.Name]]
-		n, err := conn.Node(ctx, t)
-		if err != nil {
-			answer.problems = problem.ProblemsOf(err)
-			return err
-		}
-
-		mu.Lock()
-		nodes[t.Name] = n
-		mu.Unlock()
-
-		facts, err := connect.AllFacts(ctx, map[string]node.Node{t.Name: n}, []string{t.Name}, hosts)
-		if err != nil {
-			answer.problems = problem.ProblemsOf(err)
-			return err
-		}
-		answer.facts = facts[0]
-		return nil
-	})
-	return answers, nodes, err
 }

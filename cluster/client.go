@@ -139,16 +139,7 @@ func (t *Task) unaffectedMachines() []string {
 
 // readCluster connects to the cluster and reads it into the task.
 func (c *Client) readCluster(ctx context.Context, t *Task, seeds []node.PlanNode) (map[string]node.Node, error) {
-	return c.readClusterWithin(ctx, t, seeds, 0)
-}
-
-// readClusterWithin is readCluster with a time limit for each node: see connect.Connector.ReadClusterWithin.
-func (c *Client) readClusterWithin(
-	ctx context.Context, t *Task, seeds []node.PlanNode, limit time.Duration,
-) (map[string]node.Node, error) {
-	return c.readInto(t, func() (*view.View, map[string]node.Node, error) {
-		return c.Connector.ReadClusterWithin(ctx, seeds, limit)
-	})
+	return c.readInto(t, func() (*view.View, map[string]node.Node, error) { return c.Connector.ReadCluster(ctx, seeds) })
 }
 
 // readInto calls read as a reported step, and stores the view in the task.
@@ -165,7 +156,7 @@ func (c *Client) readInto(t *Task, read func() (*view.View, map[string]node.Node
 
 // readMachines connects to machines that are about to become nodes: see connect.Connector.ReadMachines.
 func (c *Client) readMachines(ctx context.Context, specs []machine.NodeSpec, hosts []string) (connect.Machines, error) {
-	return c.Connector.ReadMachines(ctx, specs, hosts, c.noteReached)
+	return c.Connector.ReadMachines(ctx, machine.Targets(specs), hosts, c.noteReached)
 }
 
 // connectToMachines is readMachines as a reported step, and stores the facts in the task.
@@ -190,11 +181,8 @@ func (c *Client) warnText(text string) { c.reporter().Warn(text, howto.None) }
 
 // warn reports a problem that does not end the task.
 func (c *Client) warn(p problem.Problem) {
-	if c.Complete != nil {
-		p = problem.Problems{p}.WithCommands(c.Complete)[0]
-	}
 	finding := problem.Problem{Node: p.Node, Message: p.Message}
-	c.reporter().Warn("warning: "+finding.String(), p.Remedy)
+	c.reporter().Warn("warning: "+finding.String(), p.Remedy.For(p.Node).Completed(c.Complete))
 }
 
 // reportUndone passes the warnings that name an undone part of the job to LeftUndone.
@@ -208,14 +196,6 @@ func (c *Client) noteReached(name, address string) {
 	if c.Reached != nil && address != "" {
 		c.Reached(name, address)
 	}
-}
-
-// complete is Complete, or changes nothing if that is nil.
-func (c *Client) complete(command howto.CommandLine) howto.CommandLine {
-	if c.Complete == nil {
-		return command
-	}
-	return c.Complete(command)
 }
 
 // asWarnings returns the problems in err as warnings.

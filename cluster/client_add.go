@@ -15,7 +15,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/cluster/workload/pve/transfer"
 	"clusterctl/internal/howto"
 )
@@ -45,9 +44,8 @@ type addRun struct {
 	machines connect.Machines   // the new machines; their connections move to nodes once they are named
 
 	// What the planner needs besides the facts.
-	key       []byte
-	handover  pacemaker.Handover
-	databases transfer.Databases
+	key      []byte
+	handover pacemaker.Handover
 
 	keyRefusal problem.Problems // why there is no key; it is reported with the planner's refusals
 }
@@ -150,7 +148,7 @@ func (r *addRun) readWorkloads(ctx context.Context) (err error) {
 		return err
 	}
 
-	r.databases = transfer.ReadForJoin(ctx, v, r.task.Facts, r.nodes)
+	r.spec.Databases = transfer.ReadForJoin(ctx, v, r.task.Facts, r.nodes)
 	return nil
 }
 
@@ -166,17 +164,9 @@ func (r *addRun) plan(ctx context.Context) error {
 	return r.planNewNodes(ctx, machines, hosts, r.makePlan)
 }
 
-// checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
-func (r *addRun) checkSSHPorts(ctx context.Context) error {
-	migration.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, r.task.View, r.task.Facts, r.nodes)
-	return nil
-}
-
 // makePlan calls the planner, and records in the plan where the new machines were reached.
 func (r *addRun) makePlan(newMachines []*node.Facts) (*node.Plan, error) {
-	spec := r.spec
-	spec.Databases = r.databases
-	plan, err := planner.Add(spec, r.task.View, newMachines, r.key, r.handover)
+	plan, err := planner.Add(r.spec, r.task.View, newMachines, r.key, r.handover)
 	if len(r.keyRefusal) > 0 {
 		return nil, withKeyRefusal(problem.ProblemsOf(err), r.keyRefusal)
 	}

@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/access/queue"
 	"clusterctl/cluster/change/apply"
 	"clusterctl/cluster/change/desired"
-	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -46,10 +45,7 @@ type Application struct {
 // AppliedPlan is one plan of an Application. Until it runs, its Task is a forecast.
 type AppliedPlan struct {
 	*Task
-	What    string   // "add n4 and n5"
-	Command string   // the command that makes such a plan: create, add, delnode, link add, conf set, ...
-	Leaving []string // the nodes that it removes
-	Offline bool     // they do not answer, and are not stopped
+	desired.Step
 
 	forecast *apply.Plan
 }
@@ -130,7 +126,7 @@ func (r *applyRun) runPlans(ctx context.Context, t *Task, plans []*AppliedPlan, 
 		t.attempt, err = r.client.runApplied(ctx, p, file)
 		if err != nil {
 			t.Committed = p.Committed
-			return apply.ExplainFlags(err, p.forecast.Step)
+			return apply.ExplainFlags(err, p.Step)
 		}
 
 		wasDeclined := !p.Done && !p.Committed
@@ -175,11 +171,8 @@ func (c *Client) forecastApply(ctx context.Context, seeds []node.PlanNode, s App
 func newApplication(r *apply.Result) *Application {
 	a := &Application{Differences: r.Differences, Diff: r.Diff, Warnings: r.Warnings}
 	for _, p := range r.Plans {
-		a.Plans = append(a.Plans, &AppliedPlan{
-			Task: &Task{Plan: p.Plan, View: p.View, Facts: p.Facts},
-			What: p.Step.What, Command: string(p.Step.Kind), Leaving: p.Step.Delete.Nodes, Offline: p.Step.Delete.Offline,
-			forecast: p,
-		})
+		task := &Task{Plan: p.Plan, View: p.View, Facts: p.Facts}
+		a.Plans = append(a.Plans, &AppliedPlan{Task: task, Step: p.Step, forecast: p})
 	}
 	return a
 }
@@ -221,7 +214,7 @@ func (c *Client) callFor(ctx context.Context, p *apply.Plan) (*Task, error) {
 	case desired.Create:
 		return c.Create(ctx, p.Create)
 	case desired.AddNodes:
-		return c.Add(ctx, p.Seeds, planner.AddSpec(p.Add), false)
+		return c.Add(ctx, p.Seeds, p.Add, false)
 	case desired.RemoveNodes:
 		r, err := c.Delete(ctx, p.Seeds, s.Delete)
 		for _, w := range r.Warnings {

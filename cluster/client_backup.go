@@ -63,9 +63,7 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 	if err != nil {
 		return t, err
 	}
-	if r.Key, err = local.KeyOrNew(s.NewKey); err != nil {
-		return t, err
-	}
+	r.Key = local.KeyOrNew(s.NewKey)
 
 	targets := machine.Targets(r.Nodes)
 	var saved []backupfile.Node
@@ -87,18 +85,13 @@ func (c *Client) Restore(ctx context.Context, s RestoreSpec) (*Task, error) {
 func (c *Client) restore(
 	ctx context.Context, t *Task, r *planner.Restoring, saved []backupfile.Node, targets []node.PlanNode,
 ) error {
-	names := machine.NodeNames(r.Nodes)
 	hosts := planner.CreateSpec{Nodes: r.Nodes}.Names()
 
-	end := c.start("connect to " + problem.NamesOrCount(names))
-	nodes, err := c.Connector.All(ctx, targets)
+	end := c.start("connect to " + problem.NamesOrCount(machine.NodeNames(r.Nodes)))
+	m, err := c.Connector.ReadMachines(ctx, targets, hosts, c.noteReached)
+	nodes := m.Nodes
 	defer connect.CloseAll(nodes)
-	for name, n := range nodes {
-		c.noteReached(name, n.Address())
-	}
-	if err == nil {
-		t.Facts, err = connect.AllFacts(ctx, nodes, names, hosts)
-	}
+	t.Facts = m.Facts
 	end(err)
 	if err != nil {
 		return err

@@ -19,10 +19,8 @@ func (c *Client) ChangeConf(ctx context.Context, seeds []node.PlanNode, s planne
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planConfWithKey(s, v) })
 }
 
-func planConfWithKey(s planner.ConfSpec, v *view.View) (_ *node.Plan, err error) {
-	if s.FirstKey, err = local.KeyOrNew(s.FirstKey); err != nil {
-		return nil, err
-	}
+func planConfWithKey(s planner.ConfSpec, v *view.View) (*node.Plan, error) {
+	s.FirstKey = local.KeyOrNew(s.FirstKey)
 	return planner.Conf(s, v)
 }
 
@@ -71,10 +69,7 @@ func (c *Client) RestoreConf(ctx context.Context, seeds []node.PlanNode, label s
 
 // RotateKey gives a running cluster another authkey. If key is empty, it makes one.
 func (c *Client) RotateKey(ctx context.Context, seeds []node.PlanNode, key []byte) (*Task, error) {
-	key, err := local.KeyOrNew(key)
-	if err != nil {
-		return &Task{}, err
-	}
+	key = local.KeyOrNew(key)
 	return c.changeBy(ctx, seeds, func(v *view.View) (*node.Plan, error) { return planner.RotateKey(key, v) })
 }
 

@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster/change/prepare"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/cluster/workload/pve/transfer"
 )
 
@@ -29,7 +28,7 @@ func (c *Client) Create(ctx context.Context, s planner.CreateSpec) (*Task, error
 	q := queueSpec{seeds: machine.Targets(typed), place: c.newPlace(c.readEachMachine), mode: waitOnly}
 	return c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error {
 		copy(s.Nodes, typed) // an earlier attempt may have renamed them
-		r := &createRun{taskRun: taskRun{client: c, task: t}, spec: s}
+		r := &createRun{taskRun: taskRun{client: c, task: t}, spec: s, key: local.NewUsualKey()}
 		return r.run(ctx)
 	})
 }
@@ -49,7 +48,6 @@ func (r *createRun) run(ctx context.Context) error {
 		r.connect,
 		r.useOwnNames,
 		r.skipIfPresent,
-		r.makeKey,
 		r.readWorkloads,
 		r.plan,
 		r.checkSSHPorts,
@@ -86,15 +84,9 @@ func (r *createRun) skipIfPresent(context.Context) error {
 	return nil
 }
 
-func (r *createRun) makeKey(context.Context) (err error) {
-	r.key, err = local.NewKey(node.KeySize)
-	return err
-}
-
 // readWorkloads reads the Proxmox VE databases of the machines.
 func (r *createRun) readWorkloads(ctx context.Context) error {
-	databases := transfer.ReadForJoin(ctx, nil, r.task.Facts, r.nodes)
-	r.spec.Databases = databases
+	r.spec.Databases = transfer.ReadForJoin(ctx, nil, r.task.Facts, r.nodes)
 	return nil
 }
 
@@ -104,12 +96,6 @@ func (r *createRun) plan(ctx context.Context) error {
 		machines.NeedPacemaker()
 	}
 	return r.planNewNodes(ctx, machines, r.spec.Names(), r.makePlan)
-}
-
-// checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
-func (r *createRun) checkSSHPorts(ctx context.Context) error {
-	migration.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, nil, r.task.Facts, r.nodes)
-	return nil
 }
 
 // makePlan calls the planner, and records in the plan where each machine was reached.

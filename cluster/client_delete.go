@@ -29,29 +29,21 @@ type Removal struct {
 // unless s.KeepKey is set. It is no error if only the change of the key fails: the nodes stay
 // out, the result has Warnings, and LeftUndone is called.
 func (c *Client) Delete(ctx context.Context, seeds []node.PlanNode, s planner.DeleteSpec) (*Removal, error) {
-	return c.remove(ctx, seeds, removeRun{names: s.Nodes, areOff: s.Offline, makePlan: func(v *view.View) (_ *node.Plan, err error) {
-		if s.KeepKey {
-			s.NewKey = nil
-			return planner.Delete(s, v)
-		}
-		if s.NewKey, err = local.KeyOrNew(s.NewKey); err != nil {
-			return nil, err
-		}
-		return planner.Delete(s, v)
-	}})
+	s.NewKey = local.KeyOrNew(s.NewKey)
+	if s.KeepKey {
+		s.NewKey = nil
+	}
+	makePlan := func(v *view.View) (*node.Plan, error) { return planner.Delete(s, v) }
+	return c.remove(ctx, seeds, removeRun{names: s.Nodes, areOff: s.Offline, makePlan: makePlan})
 }
 
 // Separate removes a node as Delete does, and sets aside what it remembers of the cluster.
 func (c *Client) Separate(ctx context.Context, seeds []node.PlanNode, s planner.SeparateSpec) (*Removal, error) {
 	r, err := c.remove(ctx, seeds, removeRun{names: []string{s.Node}, separates: true, makePlan: func(v *view.View) (*node.Plan, error) {
-		key, err := local.NewKey(node.KeySize)
-		if err != nil {
-			return nil, err
-		}
-		return planner.Separate(s, key, v)
+		return planner.Separate(s, local.NewUsualKey(), v)
 	}})
 	if r.Done || r.Committed {
-		r.LeftToDo = planner.LeftToDo(r.Nodes[0], r.View, c.complete)
+		r.LeftToDo = planner.LeftToDo(r.Nodes[0], r.View, c.Complete)
 	}
 	return r, err
 }

@@ -27,7 +27,7 @@ func (c *Client) Destroy(ctx context.Context, seeds []node.PlanNode, s planner.D
 	r := &Removal{Task: t}
 	if t.Done {
 		r.Nodes = t.Plan.NodeNames()
-		r.LeftToDo = planner.LeftAfterDestroy(t.Plan, t.View, c.complete)
+		r.LeftToDo = planner.LeftAfterDestroy(t.Plan, t.View, c.Complete)
 	}
 	return r, err
 }

@@ -71,7 +71,7 @@ func (c *Client) readImpact(ctx context.Context, p *node.Plan, old *view.View) [
 	}
 
 	conn := c.Connector.Fresh()
-	connect.OnMemberChanges(conn, nil) // the command itself updates a saved cluster
+	conn.OnMemberChanges = nil // the command itself updates a saved cluster
 	v, nodes, err := conn.ReadClusterWithin(connect.WithBriefWait(ctx), seeds, lookTime)
 	if err != nil {
 		return nil

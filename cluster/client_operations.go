@@ -157,7 +157,7 @@ func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode, pati
 
 	c.warnOfSplitBrain(found.View)
 	for _, o := range found.Operations {
-		o.CompleteCommands(c.complete)
+		o.CompleteCommands(c.Complete)
 	}
 	for _, w := range found.Warnings {
 		c.warn(w)

@@ -30,50 +30,36 @@ import (
 // cancels that after Approve, not even the end of ctx. If another call has begun such a power-off, this one only adds
 // its own time limit to it.
 func (c *Client) PowerOff(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
-	var ps problem.Problems
 	switch {
 	case s.Within < 0:
-		ps.Add(problem.CodeBadOption, "", howto.Step("Specify a duration such as 5m"), "invalid value %s for --within", s.Within)
+		return &Task{}, problem.Refusal(problem.CodeBadOption, "", howto.Step("Specify a duration such as 5m"),
+			"invalid value %s for --within", s.Within)
 	case s.All && s.NoOutage:
-		ps.Add(problem.CodeBadOption, "", howto.Step("Use only one of these options"), "--all and --no-outage are mutually exclusive")
+		return &Task{}, refuseWithAll("--no-outage")
 	case s.All && s.Migrate:
-		ps.Add(problem.CodeBadOption, "", howto.Step("Use only one of these options"), "--all and --migrate are mutually exclusive")
+		return &Task{}, refuseWithAll("--migrate")
 	case s.All && s.Within > 0:
 		return c.powerOffInTime(ctx, seeds, s)
-	case s.All:
-		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
-			return planPowerOffAll(ctx, v, nodes, s)
-		})
-	case s.Within > 0:
-		ps.Add(problem.CodeBadOption, "", howto.None, "--within requires --all")
-	case s.Last != "":
-		ps.Add(problem.CodeBadOption, "", howto.None, "--last requires --all")
-	default:
-		return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
-			return planPowerOff(ctx, v, nodes, s)
-		})
 	}
-	return &Task{}, ps
+	return c.changeDespiteSplitBrain(ctx, seeds, func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+		return planPowerOff(ctx, v, nodes, s)
+	})
 }
 
+func refuseWithAll(flag string) error {
+	return problem.Refusal(problem.CodeBadOption, "", howto.Step("Use only one of these options"), "--all and %s are mutually exclusive", flag)
+}
+
+// planPowerOff plans a power-off that has no deadline.
 func planPowerOff(ctx context.Context, v *view.View, nodes map[string]node.Node, s planner.ServiceSpec) (*node.Plan, error) {
-	chosen, surveys, err := surveyForStop(ctx, v, nodes, s, "stop")
-	if err == nil {
-		err = surveys.AskGuests(ctx, v, nodes)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return upgrade.PowerOff(s, v, chosen, surveys)
-}
-
-// planPowerOffAll plans a power-off of the whole cluster that has no deadline.
-func planPowerOffAll(ctx context.Context, v *view.View, nodes map[string]node.Node, s planner.ServiceSpec) (*node.Plan, error) {
 	chosen, err := chooseForPowerOff(s, v)
 	if err != nil {
 		return nil, err
 	}
 	surveys, err := upgrade.Read(ctx, chosen, nodes, "stop")
+	if err == nil && !s.All {
+		err = surveys.AskGuests(ctx, v, nodes)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +72,9 @@ var errOutOfTime = errors.New("the orderly shutdown did not finish in time to me
 func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	t := &Task{}
 	start := time.Now()
-	nodes, err := c.readClusterWithin(ctx, t, seeds, upgrade.ConnectLimit(s.Within))
+	nodes, err := c.readInto(t, func() (*view.View, map[string]node.Node, error) {
+		return c.Connector.ReadClusterWithin(ctx, seeds, upgrade.ConnectLimit(s.Within))
+	})
 	if err != nil {
 		return t, err
 	}
@@ -145,7 +133,8 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s pl
 	return t, err
 }
 
-// chooseForPowerOff returns the nodes to switch off. It fails if it is unclear which are meant, or if none answers.
+// chooseForPowerOff returns the nodes to switch off. It fails if it is unclear which are meant, or if all
+// are meant and none answers.
 func chooseForPowerOff(s planner.ServiceSpec, v *view.View) ([]*view.Node, error) {
 	var ps problem.Problems
 	chosen := planner.ChooseNodes(s, &ps, v, "stop")
@@ -155,7 +144,7 @@ func chooseForPowerOff(s planner.ServiceSpec, v *view.View) ([]*view.Node, error
 	}
 
 	isAnyReached := slices.ContainsFunc(chosen, func(n *view.Node) bool { return n.Facts != nil })
-	if !isAnyReached {
+	if s.All && !isAnyReached {
 		return nil, problem.Problems{problem.OfNode(chosen[0].Name, chosen[0].Err)}
 	}
 	return chosen, nil

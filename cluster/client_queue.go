@@ -134,7 +134,6 @@ func (c *Client) newPlace(read queue.Reader) *queue.Place {
 	return &queue.Place{
 		Deadline: time.Now().Add(c.LockTimeout),
 		Read:     read,
-		Close:    connect.CloseAll,
 		Notify:   c.warnText,
 	}
 }
@@ -150,25 +149,16 @@ func (c *Client) newLeadingPlace(command howto.CommandLine) *queue.Place {
 
 // readEachMachine is the queue.Reader for machines that need not be in a cluster. The view has only their facts.
 func (c *Client) readEachMachine(ctx context.Context, targets []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	nodes, err := c.Connector.All(ctx, targets)
+	m, err := c.Connector.ReadMachines(ctx, targets, nil, func(string, string) {})
 	if err != nil {
-		return nil, nodes, err
-	}
-
-	var names []string
-	for _, target := range targets {
-		names = append(names, target.Name)
-	}
-	facts, err := connect.AllFacts(ctx, nodes, names, nil)
-	if err != nil {
-		return nil, nodes, err
+		return nil, m.Nodes, err
 	}
 
 	v := &view.View{}
 	for i, target := range targets {
-		v.Nodes = append(v.Nodes, view.Node{Name: target.Name, Reach: target, Facts: facts[i]})
+		v.Nodes = append(v.Nodes, view.Node{Name: target.Name, Reach: target, Facts: m.Facts[i]})
 	}
-	return v, nodes, nil
+	return v, m.Nodes, nil
 }
 
 // withDeadline makes a refusal match context.DeadlineExceeded if the deadline of ctx passed during planning. Nodes that

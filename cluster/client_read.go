@@ -38,7 +38,7 @@ func (c *Client) Status(ctx context.Context, seeds []node.PlanNode) (s *status.S
 	err = c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *view.View, _ map[string]node.Node) error {
 		s = status.New(v)
 		rehearsal.NewChecker(v, nil).PointToDoctor(ctx, s.Problems)
-		s.Problems = c.withCommands(s.Problems)
+		s.Problems = s.Problems.WithCommands(c.Complete)
 		return nil
 	})
 	return s, err
@@ -100,7 +100,7 @@ func (c *Client) Links(ctx context.Context, seeds []node.PlanNode) (links []stat
 func (c *Client) DeviceStatus(ctx context.Context, seeds []node.PlanNode) (s *status.Device, err error) {
 	err = c.read(ctx, seeds, "query the nodes and the arbiter", func(v *view.View, nodes map[string]node.Node) error {
 		s = readDevice(ctx, c.Connector.Fresh(), v, nodes)
-		s.Problems = c.withCommands(s.Problems)
+		s.Problems = s.Problems.WithCommands(c.Complete)
 		return nil
 	})
 	return s, err
@@ -120,14 +120,6 @@ func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, a
 		c.warn(problem.New(problem.Warning, problem.CodeTimeout, "", howto.None, "the result may be incomplete: %v", context.Cause(ctx)))
 	}
 	return err
-}
-
-// withCommands completes the commands in the remedies of problems.
-func (c *Client) withCommands(ps problem.Problems) problem.Problems {
-	if c.Complete == nil {
-		return ps
-	}
-	return ps.WithCommands(c.Complete)
 }
 
 // Watcher reads the status of a cluster again and again, over connections that it keeps.

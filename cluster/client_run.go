@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/migration"
 )
 
 // A phase is one part of a task, such as connecting or planning.
@@ -53,10 +54,7 @@ type taskRun struct {
 
 // Change carries out the plan that makePlan makes for the cluster of the seeds. The
 // nodes are connected while makePlan runs. A cluster with a split brain is refused.
-func (c *Client) Change(
-	ctx context.Context, seeds []node.PlanNode,
-	makePlan func(ctx context.Context, v *view.View, nodes map[string]node.Node) (*node.Plan, error),
-) (*Task, error) {
+func (c *Client) Change(ctx context.Context, seeds []node.PlanNode, makePlan nodesPlanner) (*Task, error) {
 	return c.change(ctx, queueSpec{seeds: seeds}, makePlan)
 }
 
@@ -109,6 +107,12 @@ func (r *taskRun) planNewNodes(
 	}
 	r.task.Plan, err = makePlan(r.task.Facts)
 	return err
+}
+
+// checkSSHPorts warns if the nodes of Proxmox VE will not reach each other's sshd.
+func (r *taskRun) checkSSHPorts(ctx context.Context) error {
+	migration.WarnOfSSHPorts(ctx, &r.task.Plan.Notes, r.task.View, r.task.Facts, r.nodes)
+	return nil
 }
 
 // testReach tests the links between the nodes. For machines that are not prepared yet, replan does that later.

@@ -71,19 +71,6 @@ func (c *Client) surveyForTurns(
 	return surveys, nil
 }
 
-// surveyForStop reads the nodes of a request that go down at the same time.
-func surveyForStop(
-	ctx context.Context, v *view.View, nodes map[string]node.Node, s planner.ServiceSpec, verb string,
-) ([]*view.Node, upgrade.Surveys, error) {
-	var ps problem.Problems
-	chosen := planner.ChooseNodes(s, &ps, v, verb)
-	if err := ps.Err(); err != nil {
-		return nil, nil, err
-	}
-	surveys, err := upgrade.Read(ctx, chosen, nodes, verb)
-	return chosen, surveys, err
-}
-
 // AskToStop says whether the cluster, and what it runs, can do without the Nodes of a request now. With Migrate,
 // guests that could migrate are no reason against it. It changes nothing, and reserves nothing.
 func (c *Client) AskToStop(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*verdict.Answer, error) {

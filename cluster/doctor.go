@@ -56,7 +56,7 @@ func (c *Client) Diagnose(ctx context.Context, seeds []node.PlanNode) (*Diagnosi
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	if h, err := events.Read(ctx, e.view, e.nodes, events.Spec{}); err == nil {
-		h.CompleteCommands(c.complete)
+		h.CompleteCommands(c.Complete)
 		d.Incidents = lists.Filter(h.Incidents, func(i events.Incident) bool { return i.CanRecur() || events.IsLastingFault(i) })
 	}
 	return d, nil
@@ -198,16 +198,16 @@ func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 // conclude calls forecastFailures, and returns all that was found.
 func (e *examination) conclude(ctx context.Context) *Diagnosis {
 	outlook := e.forecastFailures(ctx)
-	uncertain := e.client.withCommands(outlook.Uncertainties)
-	limits := e.client.withCommands(outlook.Limits)
+	uncertain := outlook.Uncertainties.WithCommands(e.client.Complete)
+	limits := outlook.Limits.WithCommands(e.client.Complete)
 	repair := e.repair.Steps()
 	if i := slices.IndexFunc(e.causes, func(c doctor.RootCause) bool { return c.Severity == problem.Error }); i >= 0 && repair == howto.None {
 		repair = e.causes[i].Steps() // the forecast has found it
 	}
 	return &Diagnosis{
 		Impact: doctor.FindImpact(e.view, e.causes),
-		Repair: repair.Completed(e.client.complete),
-		Causes: doctor.ForOutput(e.causes, e.client.complete),
+		Repair: repair.Completed(e.client.Complete),
+		Causes: doctor.ForOutput(e.causes, e.client.Complete),
 		Notes:  slices.Concat(uncertain, limits),
 		Limits: limits,
 		Basis:  whatif.Basis(outlook.Outcomes),

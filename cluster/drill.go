@@ -116,8 +116,8 @@ func (c *Client) Drill(ctx context.Context, seeds []node.PlanNode, s DrillSpec) 
 		return nil, fmt.Errorf("the simulated failure has ended, but the cluster has not fully recovered yet: %w", context.Cause(ctx))
 	}
 
-	r := w.Result(started, c.withCommands(remaining))
-	r.Forecast = r.Forecast.WithCommands(c.complete)
+	r := w.Result(started, remaining.WithCommands(c.Complete))
+	r.Forecast = r.Forecast.WithCommands(c.Complete)
 	self := c.executor()
 	return &DrillResult{*r, report.RenderDrill(r, self.User+"@"+self.Host, time.Local)}, nil
 }

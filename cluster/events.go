@@ -26,7 +26,7 @@ func (c *Client) Events(ctx context.Context, seeds []node.PlanNode, s events.Spe
 	if err != nil {
 		return nil, err
 	}
-	h.CompleteCommands(c.complete)
+	h.CompleteCommands(c.Complete)
 	return h, nil
 }
 
@@ -37,7 +37,7 @@ func (c *Client) EventsFromFiles(ctx context.Context, files events.Files, s even
 	if err != nil {
 		return nil, err
 	}
-	b.CompleteCommands(c.complete)
+	b.CompleteCommands(c.Complete)
 	return b.History, nil
 }
 
@@ -79,7 +79,7 @@ func (c *Client) reportNext(
 	if err != nil {
 		return err
 	}
-	h.CompleteCommands(c.complete)
+	h.CompleteCommands(c.Complete)
 	return notify(h)
 }
 

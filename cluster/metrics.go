@@ -23,7 +23,7 @@ func (c *Client) WriteMetrics(ctx context.Context, seeds []node.PlanNode, w io.W
 	err := c.read(connect.WithBriefWait(ctx), seeds, askNodes, func(v *view.View, nodes map[string]node.Node) (err error) {
 		r.Status = status.New(v)
 		r.Operations = v.Operations()
-		r.Status.Problems = c.withCommands(r.Status.Problems)
+		r.Status.Problems = r.Status.Problems.WithCommands(c.Complete)
 		if r.Links, err = measureLinks(ctx, v, nodes); err != nil {
 			c.warnText("warning: " + err.Error())
 		}

@@ -46,20 +46,17 @@ func (c *Client) WhatIf(ctx context.Context, seeds []node.PlanNode, s FailureSpe
 	err = c.read(ctx, seeds, askNodes, func(v *view.View, nodes map[string]node.Node) error {
 		options := c.forecastOptions()
 		outcomes, err := whatif.Ask(ctx, v, nodes, options, failures...)
-		if err == nil {
-			c.warnOfUnused(options.Accepted)
-			f = c.completeForecast(outcomes...)
+		if err != nil {
+			return err
 		}
-		return err
+		c.warnOfUnused(options.Accepted)
+		for i, o := range outcomes {
+			outcomes[i] = o.WithCommands(c.Complete)
+		}
+		f = &FailureForecast{outcomes, whatif.Rows(outcomes), whatif.Basis(outcomes)}
+		return nil
 	})
 	return f, err
-}
-
-func (c *Client) completeForecast(outcomes ...whatif.Outcome) *FailureForecast {
-	for i, o := range outcomes {
-		outcomes[i] = o.WithCommands(c.complete)
-	}
-	return &FailureForecast{outcomes, whatif.Rows(outcomes), whatif.Basis(outcomes)}
 }
 
 func (c *Client) forecastOptions() whatif.Options {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"clusterctl/internal/howto"
-	"clusterctl/internal/lists"
 )
 
 // Severity says whether a Problem makes a command fail or is only a warning.
@@ -52,7 +51,7 @@ func (p Problem) With(remedy howto.Remedy) Problem {
 // SetRemedy sets the remedy. Its commands that name no node are for the node of the problem.
 func (p *Problem) SetRemedy(remedy howto.Remedy) { p.Remedy = remedy.For(p.Node) }
 
-// WithCommands returns the problems with all commands in their remedies completed.
+// WithCommands returns the problems with all commands in their remedies completed. complete may be nil.
 func (ps Problems) WithCommands(complete howto.CompleteCommand) Problems {
 	all := slices.Clone(ps)
 	for i, p := range ps {
@@ -88,7 +87,13 @@ func (ps Problems) Error() string {
 
 // Errors returns the problems that are not warnings.
 func (ps Problems) Errors() Problems {
-	return lists.Filter(ps, func(p Problem) bool { return p.Severity != Warning })
+	var out Problems
+	for _, p := range ps {
+		if p.Severity != Warning {
+			out = append(out, p)
+		}
+	}
+	return out
 }
 
 // Has reports whether one of the problems has a code of class c.

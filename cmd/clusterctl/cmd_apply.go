@@ -181,13 +181,13 @@ func (o *applyOptions) askToApply(ctx context.Context, conn *connect.Connector, 
 	var questions, asking []string
 	for _, p := range all.Plans {
 		switch {
-		case p.Command == "create":
+		case p.Kind == desired.Create:
 			if err := o.conns.checkNewName(ctx, conn, p.Plan.Cluster, p.Task); err != nil {
 				return err
 			}
-		case p.Offline:
-			questions = append(questions, delnodeQuestion(planner.DeleteSpec{Nodes: p.Leaving, Offline: true}, p.Task))
-			asking = append(asking, "removing "+problem.AndList(p.Leaving)+" without stopping "+pronounFor(len(p.Leaving)))
+		case p.Delete.Offline:
+			questions = append(questions, delnodeQuestion(planner.DeleteSpec{Nodes: p.Delete.Nodes, Offline: true}, p.Task))
+			asking = append(asking, "removing "+problem.AndList(p.Delete.Nodes)+" without stopping "+pronounFor(len(p.Delete.Nodes)))
 		case p.Plan.StopsAll():
 			questions = append(questions,
 				fmt.Sprintf("Temporarily stop corosync on all nodes of %s in order to %s?", theCluster(p.Plan.Cluster), p.What))
@@ -211,12 +211,12 @@ func (o *applyOptions) rememberApplied(conn *connect.Connector, all *cluster.App
 	for _, p := range all.Plans {
 		switch {
 		case !hasChanged(p.Task):
-		case p.Command == "create":
+		case p.Kind == desired.Create:
 			o.ui.printProblems(o.conns.addressBook(conn).NoteCreated(p.Plan.Cluster, p.Plan.Nodes))
-		case p.Command == "add":
+		case p.Kind == desired.AddNodes:
 			o.conns.rememberMembers(conn, p.View, p.Plan.Nodes, nil)
-		case len(p.Leaving) > 0:
-			o.conns.rememberMembers(conn, p.View, nil, p.Leaving)
+		case len(p.Delete.Nodes) > 0:
+			o.conns.rememberMembers(conn, p.View, nil, p.Delete.Nodes)
 		}
 	}
 }
@@ -298,7 +298,7 @@ func (o *applyOptions) applyJSON(all *cluster.Application) applyDocument {
 	}
 	for _, p := range all.Plans {
 		doc.Changed = doc.Changed || hasChanged(p.Task)
-		doc.Plans = append(doc.Plans, appliedPlanJSON{p.What, p.Command, hasChanged(p.Task), *o.ui.planJSON(p.Plan)})
+		doc.Plans = append(doc.Plans, appliedPlanJSON{p.What, string(p.Kind), hasChanged(p.Task), *o.ui.planJSON(p.Plan)})
 	}
 	if o.runner.dryRun && !o.spec.CheckOnly {
 		doc.Plan = o.ui.planJSON(o.joinedPlan(all))

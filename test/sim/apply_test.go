@@ -149,7 +149,7 @@ func (a *applier) checkForecast(forecasts []*cluster.AppliedPlan, i int, actual 
 		return
 	}
 	a.count("forecast")
-	a.count(p.Command)
+	a.count(string(p.Kind))
 	if strings.HasPrefix(p.What, "assign ") {
 		a.count("votes")
 	}

@@ -51,8 +51,10 @@ type Connector struct {
 	// SavedAddresses has SSH destinations by node name. ReadCluster tries them after a member's name and before its link addresses.
 	SavedAddresses map[string]string
 
+	// OnMemberChanges, if it is set, is called by ReadCluster if the members differ from the seeds of a saved cluster.
+	OnMemberChanges func(MemberChanges)
+
 	answers node.AnswerCache
-	follow  func(MemberChanges) // see OnMemberChanges
 
 	ownJumps    jumpHosts
 	sharedJumps *jumpHosts // in place of ownJumps, if it is set
@@ -63,7 +65,7 @@ func (c *Connector) Fresh() *Connector {
 	return &Connector{
 		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect,
 		Examine: c.Examine, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
-		SavedAddresses: c.SavedAddresses, follow: c.follow,
+		SavedAddresses: c.SavedAddresses, OnMemberChanges: c.OnMemberChanges,
 	}
 }
 

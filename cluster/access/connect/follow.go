@@ -15,9 +15,6 @@ type MemberChanges struct {
 	Left []string        // saved nodes that have left for good
 }
 
-// OnMemberChanges makes ReadCluster call follow if the members differ from the seeds of a saved cluster.
-func OnMemberChanges(c *Connector, follow func(MemberChanges)) { c.follow = follow }
-
 // followCluster takes the saved nodes that have left the cluster out of the view, and reports the changes.
 // seeds is what was found at the saved addresses.
 func (r *nodeReader) followCluster(v *view.View, nodes map[string]node.Node, seeds []view.Node) {
@@ -39,11 +36,11 @@ func (r *nodeReader) followCluster(v *view.View, nodes map[string]node.Node, see
 		return hasLeft
 	})
 
-	if r.follow == nil || !isSettled {
+	if r.OnMemberChanges == nil || !isSettled {
 		return
 	}
 	if changes := compareWithSaved(v, seeds); len(changes.Came)+len(changes.Left) > 0 {
-		r.follow(changes)
+		r.OnMemberChanges(changes)
 	}
 }
 

@@ -21,16 +21,20 @@ type Machines struct {
 // ReadMachines connects to machines and reads their facts. It returns those that
 // are connected even if it fails. Each machine also resolves the host names in hosts.
 func (c *Connector) ReadMachines(
-	ctx context.Context, specs []machine.NodeSpec, hosts []string, reached func(name, address string),
+	ctx context.Context, targets []node.PlanNode, hosts []string, reached func(name, address string),
 ) (Machines, error) {
-	nodes, err := c.All(ctx, machine.Targets(specs))
+	nodes, err := c.All(ctx, targets)
 	for name, n := range nodes {
 		reached(name, n.Address())
 	}
 	if err != nil {
 		return Machines{Nodes: nodes}, err
 	}
-	facts, err := AllFacts(ctx, nodes, machine.NodeNames(specs), hosts)
+	names := make([]string, len(targets))
+	for i, target := range targets {
+		names[i] = target.Name
+	}
+	facts, err := AllFacts(ctx, nodes, names, hosts)
 	return Machines{nodes, facts}, err
 }
 
@@ -39,7 +43,7 @@ func (c *Connector) ReadMachines(
 func (m *Machines) FallBackToMembers(
 	ctx context.Context, cause error, specs []machine.NodeSpec, hosts []string, v *view.View, members map[string]node.Node,
 ) (err error) {
-	ps := slices.Clone(problem.ProblemsOf(cause))
+	ps := problem.ProblemsOf(cause)
 	hasListed := false
 	for _, s := range specs {
 		listed := v.ListedNode(s.Name)

@@ -14,11 +14,7 @@ import (
 // nodes.
 func (c *Connector) ReadNewAddresses(ctx context.Context, addrs map[string]string, v *view.View, nodes map[string]node.Node) {
 	r := &nodeReader{Connector: c}
-	id := node.NewIdentity(v.Conf, v.ReachedFacts())
-	isMeant := func(target node.PlanNode, f *node.Facts) bool {
-		n := id.NodeOf(f)
-		return n != nil && n.Label() == target.Name
-	}
+	isMeant := isListedAs(node.NewIdentity(v.Conf, v.ReachedFacts()))
 	var seeds []node.PlanNode
 	for _, n := range v.Nodes {
 		if n.Asked {

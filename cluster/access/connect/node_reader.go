@@ -34,6 +34,14 @@ func (r *nodeReader) closeAll() {
 // was meant.
 type isNode func(target node.PlanNode, f *node.Facts) bool
 
+// isListedAs returns the isNode for targets that have their names from a nodelist.
+func isListedAs(id node.Identity) isNode {
+	return func(target node.PlanNode, f *node.Facts) bool {
+		n := id.NodeOf(f)
+		return n != nil && n.Label() == target.Name
+	}
+}
+
 // askAll connects to the targets and reads their facts, all at once. If a machine
 // is not the node that was meant, askAll closes the connection and tries the next
 // address. If is is nil, every machine that answers counts as the node, and parked nodes are not waited for.

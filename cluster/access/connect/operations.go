@@ -130,11 +130,7 @@ func (r *nodeReader) namedMatcher() isNode {
 		if slices.ContainsFunc(ops, func(o *operation.Operation) bool { return o.IsMachineOf(p.Name, f) }) {
 			return true
 		}
-		if conf == nil {
-			return false
-		}
-		n := id.NodeOf(f)
-		return n != nil && n.Label() == p.Name
+		return conf != nil && isListedAs(id)(p, f)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // ReadCluster reads the cluster that the seeds belong to. It connects to the seeds, learns
@@ -79,10 +80,7 @@ func (r *nodeReader) askListed(ctx context.Context, seeds []node.PlanNode, conf 
 		return false
 	}
 
-	r.askAll(ctx, more, func(target node.PlanNode, f *node.Facts) bool {
-		n := id.NodeOf(f)
-		return n != nil && n.Label() == target.Name
-	})
+	r.askAll(ctx, more, isListedAs(id))
 	return true
 }
 
@@ -242,12 +240,8 @@ func (r *nodeReader) makeView(conf *corosyncconf.File) (*view.View, map[string]n
 			}
 			used[j] = true
 			entry.Facts, entry.Err, entry.Local, entry.Asked = f.Facts, f.Err, f.Local, f.Asked
-			for _, a := range entry.Reach.Addresses { // first the address that worked, then those that may work from elsewhere
-				if !slices.Contains(f.Reach.Addresses, a) {
-					f.Reach.Addresses = append(f.Reach.Addresses, a)
-				}
-			}
-			entry.Reach.Addresses = f.Reach.Addresses
+			// First comes the address that worked, then those that may work from elsewhere.
+			entry.Reach.Addresses = lists.AppendNew(f.Reach.Addresses, entry.Reach.Addresses...)
 			if n := r.conns[j]; n != nil {
 				conns[entry.Name] = node.RenameNode(n, entry.Name)
 			}

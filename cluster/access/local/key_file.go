@@ -23,11 +23,16 @@ func NewKey(size int) ([]byte, error) {
 			howto.Say(fmt.Sprintf("Specify a size from %d to %d bytes. The default is %d.", node.MinKeySize, node.MaxKeySize, node.KeySize)),
 			"corosync does not support a key size of %d bytes", size)
 	}
+	return randomKey(size), nil
+}
+
+// NewUsualKey makes a random authkey of the usual size.
+func NewUsualKey() []byte { return randomKey(node.KeySize) }
+
+func randomKey(size int) []byte {
 	key := make([]byte, size)
-	if _, err := rand.Read(key); err != nil {
-		return nil, fmt.Errorf("failed to generate a key: %w", err)
-	}
-	return key, nil
+	_, _ = rand.Read(key) // it never fails
+	return key
 }
 
 // CheckKeyFile refuses to replace a key file on this machine, unless force is
@@ -83,9 +88,9 @@ func setAside(path string) error {
 }
 
 // KeyOrNew returns key, or a new one of the usual size if key is empty.
-func KeyOrNew(key []byte) ([]byte, error) {
+func KeyOrNew(key []byte) []byte {
 	if len(key) > 0 {
-		return key, nil
+		return key
 	}
-	return NewKey(node.KeySize)
+	return NewUsualKey()
 }

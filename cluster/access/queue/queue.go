@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/remote"
@@ -34,7 +35,6 @@ type Place struct {
 	Leads  bool
 	Who    node.Holder // what other runs see while this one is the head
 	Read   Reader
-	Close  func(map[string]node.Node)
 	Notify func(text string)
 
 	head       node.Node // the connection that makes this run the head of the queue
@@ -78,7 +78,7 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 		}
 		if !mustWait {
 			if err != nil {
-				p.Close(nodes)
+				connect.CloseAll(nodes)
 				return nil, nil, err
 			}
 			p.snapshot = v
@@ -93,7 +93,7 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 		// Keep only the connection on which to wait.
 		conn := nodes[obstacle.Name]
 		delete(nodes, obstacle.Name)
-		p.Close(nodes)
+		connect.CloseAll(nodes)
 		p.Leave()
 
 		leads := p.wantsToLead() && obstacle == oldestMember(v)
@@ -108,7 +108,7 @@ func (p *Place) AwaitTurn(ctx context.Context, seeds []node.PlanNode) (*view.Vie
 func (p *Place) AwaitOthers(ctx context.Context, seeds []node.PlanNode) error {
 	if len(seeds) > 0 && !p.isOver(ctx) {
 		_, nodes, _ := p.AwaitTurn(ctx, seeds)
-		p.Close(nodes)
+		connect.CloseAll(nodes)
 	}
 	return context.Cause(ctx)
 }
@@ -123,7 +123,7 @@ func (p *Place) Refresh(ctx context.Context, seeds []node.PlanNode) {
 	}
 
 	v, nodes, err := p.Read(ctx, seeds)
-	p.Close(nodes)
+	connect.CloseAll(nodes)
 	if err == nil {
 		p.snapshot = v
 	}
@@ -311,7 +311,7 @@ func (p *Place) recheck(ctx context.Context, own []string) (wasDisturbed bool) {
 	}
 
 	now, nodes, err := p.readBriefly(ctx, p.seeds)
-	p.Close(nodes)
+	connect.CloseAll(nodes)
 	if err != nil {
 		return false
 	}

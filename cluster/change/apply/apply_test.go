@@ -155,7 +155,7 @@ func TestPruneSaysThatANodeIsNotStopped(t *testing.T) {
 	w := clustertest.Running(t, 3, 4, nil)
 	w.Lose("n3")
 	a, err := applyText(t, w, "cluster: prod\nnodes: {n1: , n2: , n4: }", cluster.ApplySpec{Prune: true, Review: acceptAll})
-	if err != nil || len(a.Plans) != 2 || !a.Plans[0].Offline {
+	if err != nil || len(a.Plans) != 2 || !a.Plans[0].Delete.Offline {
 		t.Fatalf("%v: %+v", err, a)
 	}
 	w.SettledOn(t, "n1", "n2", "n4")

@@ -204,9 +204,8 @@ func (f *forecaster) plan(ctx context.Context, p *Plan, c *desired.Comparison) (
 	case desired.RemoveLink:
 		p.Plan, err = planner.RemoveLink(s.Link, f.view)
 	case desired.SetConf:
-		if s.Conf.FirstKey, err = local.KeyOrNew(s.Conf.FirstKey); err == nil {
-			p.Plan, err = planner.Conf(s.Conf, f.view)
-		}
+		s.Conf.FirstKey = local.KeyOrNew(s.Conf.FirstKey)
+		p.Plan, err = planner.Conf(s.Conf, f.view)
 	case desired.AddDevice:
 		p.Plan, err = f.planDevice(ctx, s.Device)
 	case desired.RemoveDevice:
@@ -241,7 +240,7 @@ func (f *forecaster) connectNewcomers(ctx context.Context, newcomers []desired.N
 		f.Connector.ExpectJoining(nil, specs)
 	}
 	end := f.Reading("connect to " + problem.NamesOrCount(machine.NodeNames(specs)))
-	m, err := f.Connector.ReadMachines(ctx, specs, planner.CreateSpec{Nodes: specs}.Names(), f.Reached)
+	m, err := f.Connector.ReadMachines(ctx, machine.Targets(specs), planner.CreateSpec{Nodes: specs}.Names(), f.Reached)
 	if end(err); err == nil {
 		if ps := machine.OwnNames(specs, m.Facts, m.Nodes, f.view); len(ps) > 0 {
 			err = ps
@@ -270,10 +269,7 @@ func (f *forecaster) withOwnNames(specs []machine.NodeSpec) []machine.NodeSpec {
 }
 
 func (f *forecaster) planCreate(ctx context.Context, p *Plan) (err error) {
-	key, err := local.NewKey(node.KeySize)
-	if err != nil {
-		return err
-	}
+	key := local.NewUsualKey()
 	p.Create = f.File.CreateSpec(f.newcomers)
 	s := p.Create
 	s.Databases = transfer.ReadForJoin(ctx, nil, f.newcomers, f.nodes)
@@ -319,9 +315,7 @@ func (f *forecaster) planAdd(ctx context.Context, p *Plan, c *desired.Comparison
 }
 
 func (f *forecaster) planDelete(ctx context.Context, s planner.DeleteSpec) (plan *node.Plan, err error) {
-	if s.NewKey, err = local.NewKey(node.KeySize); err != nil {
-		return nil, err
-	}
+	s.NewKey = local.NewUsualKey()
 	if plan, err = planner.Delete(s, f.view); err == nil {
 		companion.WarnOfRemoval(ctx, &plan.Notes, f.view, f.nodes, s.Nodes)
 	}
