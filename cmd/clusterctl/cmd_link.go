@@ -309,12 +309,12 @@ func printLinks(s *cli.Streams, links []status.LinkInfo) error {
 		printHeading(s.Out, what)
 		table := cli.NewTable("NODE", "ADDRESS", "REACHES", "DOES NOT REACH", "LATENCY", "MTU")
 		for _, n := range l.Nodes {
-			states := map[string]string{}
+			states := status.Peers{}
 			for name, p := range n.Peers {
 				states[name] = p.State
 				down = down || p.State == "disconnected"
 			}
-			reached, not := peerCells(status.Link{Peers: status.PeersOf(states)})
+			reached, not := peerCells(states)
 			latency, mtu := worstMeasurements(n)
 			table.Row(cli.Text(n.Name), cli.Text(n.Address), reached, not, cli.Text(latency), cli.Text(mtu))
 		}

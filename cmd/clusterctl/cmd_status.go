@@ -293,7 +293,7 @@ func printLinkTable(ui *console, s *status.Status) error {
 				if l.Number != number {
 					continue
 				}
-				up, down := peerCells(l)
+				up, down := peerCells(l.Peers)
 				t.Row(cli.Text(n.Name), cli.Text(strconv.Itoa(number)), cli.Text(l.Address), up, down)
 			}
 		}
@@ -356,10 +356,10 @@ func yesOrBadCell(ok bool) cli.Cell {
 
 // peerCells lists the nodes that a link reaches, and those that it does not. They are "?"
 // if corosync on the node does not say.
-func peerCells(l status.Link) (up, down cli.Cell) {
-	reached := l.Peers.In("connected")
-	missed := l.Peers.In("disconnected")
-	all := l.Peers.Len()
+func peerCells(peers status.Peers) (up, down cli.Cell) {
+	reached := peers.In("connected")
+	missed := peers.In("disconnected")
+	all := len(peers)
 	if len(reached)+len(missed) == 0 {
 		if all == 0 {
 			return cli.Text("-"), cli.Text("-")

@@ -315,9 +315,9 @@ func linksCell(n status.Node) cli.Cell {
 	known := false
 	for _, l := range n.Links {
 		names := l.Peers.In("disconnected")
-		known = known || len(l.Peers.In("unknown")) < l.Peers.Len()
+		known = known || len(l.Peers.In("unknown")) < len(l.Peers)
 		if len(names) > 0 {
-			down = append(down, fmt.Sprintf("%d: not %s", l.Number, shortList(names, l.Peers.Len())))
+			down = append(down, fmt.Sprintf("%d: not %s", l.Number, shortList(names, len(l.Peers))))
 		}
 	}
 	switch {

@@ -16,7 +16,7 @@ import (
 )
 
 func watched() *statusWatch {
-	peers := func(a, b string) status.Peers { return status.PeersOf(map[string]string{"n2": a, "n3": b}) }
+	peers := func(a, b string) status.Peers { return status.Peers{"n2": a, "n3": b} }
 	return &statusWatch{
 		ui: &console{Streams: &cli.Streams{Width: 80}, inv: &invocation{}, complete: testShared(Env{}).ui.complete},
 		status: &status.Status{

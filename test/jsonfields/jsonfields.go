@@ -105,7 +105,7 @@ func listFields(t *testing.T, typ reflect.Type, path, suffix string, fields map[
 func sampleOf(typ reflect.Type) any {
 	switch typ {
 	case reflect.TypeFor[status.Peers]():
-		return status.PeersOf(map[string]string{"*": "connected"})
+		return status.Peers{"*": "connected"}
 	case reflect.TypeFor[operation.Operation]():
 		entry := node.Entry{ID: "id", Plan: &node.Plan{}}
 		o := operation.Operations([]*node.Facts{{Node: "n1", Ops: []node.Entry{entry}}})[0]

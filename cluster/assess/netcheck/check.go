@@ -192,7 +192,7 @@ func OfCluster(s Spec, v *view.View) *Check {
 		for _, n := range status.Nodes {
 			for _, l := range n.Links {
 				if n.Name == from && l.Number == link {
-					return l.Peers.State(to) == quorum.Connected.String()
+					return l.Peers[to] == quorum.Connected.String()
 				}
 			}
 		}

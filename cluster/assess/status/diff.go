@@ -107,7 +107,7 @@ func linkChanges(say func(string, ...any), was, now Node) {
 		for _, state := range []struct{ is, text string }{{"connected", "connected to"}, {"disconnected", "disconnected from"}} {
 			var peers []string
 			for _, p := range l.Peers.In(state.is) {
-				if before := was.Links[i].Peers.State(p); before != state.is && before != "unknown" && before != "" {
+				if before := was.Links[i].Peers[p]; before != state.is && before != "unknown" && before != "" {
 					peers = append(peers, p)
 				}
 			}

@@ -50,7 +50,7 @@ func TestChangesSaysWhatIsDifferent(t *testing.T) {
 
 func TestChangesOfALink(t *testing.T) {
 	link := func(state string) *status.Status {
-		return &status.Status{Nodes: []status.Node{{Name: "n1", Links: []status.Link{{Number: 1, Peers: status.PeersOf(map[string]string{"n2": "connected", "n3": state})}}}}}
+		return &status.Status{Nodes: []status.Node{{Name: "n1", Links: []status.Link{{Number: 1, Peers: status.Peers{"n2": "connected", "n3": state}}}}}}
 	}
 	for _, tt := range []struct{ was, is, want string }{
 		{"connected", "disconnected", "link 1: n1 disconnected from n3"},

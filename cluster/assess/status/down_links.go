@@ -63,7 +63,7 @@ func findDownLinks(v *view.View, s *Status) (found []finding.Finding) {
 			message := fmt.Sprintf("link %d to %s is down", link, problem.AndList(peers))
 			if len(peers) == 1 {
 				for _, pair := range [][2]string{{worst, peers[0]}, {peers[0], worst}} {
-					if seen[pair[0]].State(pair[1]) == quorum.Connected.String() {
+					if seen[pair[0]][pair[1]] == quorum.Connected.String() {
 						message = fmt.Sprintf("link %d to %s is down, although %s reports it as connected", link, peers[0], pair[0])
 					}
 				}

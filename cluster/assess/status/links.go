@@ -69,7 +69,7 @@ func linksOf(v *view.View, stats map[string][]node.LinkStat) []LinkInfo {
 				if seen.Number != number {
 					continue
 				}
-				for peer, state := range seen.Peers.All() {
+				for peer, state := range seen.Peers {
 					node.Peers[peer] = LinkPeer{State: state}
 				}
 			}

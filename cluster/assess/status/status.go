@@ -21,7 +21,6 @@ import (
 	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/text"
-	"clusterctl/quorum"
 )
 
 // Status is the state of a cluster, combined from the reports of all its nodes. Its JSON is
@@ -283,11 +282,11 @@ func newNode(n *view.Node, conf corosyncconf.Config, names map[node.ID]string, m
 		return s
 	}
 	for _, link := range slices.Sorted(maps.Keys(n.Conf.Addrs)) {
-		l := Link{Number: link, Address: n.Conf.Addrs[link], Peers: Peers{map[string]quorum.PeerState{}}}
+		l := Link{Number: link, Address: n.Conf.Addrs[link], Peers: Peers{}}
 		to := node.LinkStates(rt, link)
 		for _, other := range conf.Nodes {
 			if other.ID != s.ID {
-				l.Peers.states[names[other.ID]] = to(other.ID)
+				l.Peers[names[other.ID]] = to(other.ID).String()
 			}
 		}
 		s.Links = append(s.Links, l)

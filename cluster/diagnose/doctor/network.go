@@ -296,7 +296,7 @@ func (d *diagnosis) hasLinkDown(n *view.Node, link int) bool {
 			if l.Number != link {
 				continue
 			}
-			for peer, state := range l.Peers.All() {
+			for peer, state := range l.Peers {
 				if state == quorum.Disconnected.String() && (s.Name == n.Name || peer == n.Name) && d.isRunning(peer) && d.isRunning(s.Name) {
 					return true
 				}

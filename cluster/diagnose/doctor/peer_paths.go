@@ -99,7 +99,7 @@ func lostPaths(v *view.View) map[string][]*peerPath {
 				if to == from || to.Conf == nil || to.Facts != nil && !view.IsActive(to) || len(paths[s.Name]) == maxPaths {
 					continue
 				}
-				state := l.Peers.State(to.Name)
+				state := l.Peers[to.Name]
 				isMember := slices.ContainsFunc(members, func(m quorum.Member) bool { return m.NodeID == to.Conf.ID })
 				if isMember && state != quorum.Disconnected.String() {
 					continue

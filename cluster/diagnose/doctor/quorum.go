@@ -233,7 +233,7 @@ func (d *diagnosis) addWhereCut(c *RootCause) {
 		for _, l := range s.Links {
 			var down []string
 			for _, o := range d.status.Nodes {
-				if l.Peers.State(o.Name) == quorum.Disconnected.String() && d.isRunning(o.Name) {
+				if l.Peers[o.Name] == quorum.Disconnected.String() && d.isRunning(o.Name) {
 					down = append(down, o.Name)
 				}
 			}

@@ -67,10 +67,10 @@ func (s *Site) HealthyOn(links int) {
 			s.T.Errorf("%s has %d links", n.Name, len(n.Links))
 		}
 		for _, l := range n.Links {
-			if l.Peers.Len() != len(want)-1 {
+			if len(l.Peers) != len(want)-1 {
 				s.T.Errorf("%s link %d knows %v", n.Name, l.Number, l.Peers)
 			}
-			for peer, state := range l.Peers.All() {
+			for peer, state := range l.Peers {
 				if state != "connected" {
 					s.T.Errorf("%s link %d to %s: %s", n.Name, l.Number, peer, state)
 				}
