@@ -1,10 +1,10 @@
 package problem
 
 import (
-	"slices"
 	"strings"
 
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // Harm marks a warning that a plan may run only with the admin's consent: lost data, a second quorum, a guest or
@@ -54,6 +54,5 @@ func (ps Problems) AcceptWords() []string {
 	for _, p := range ps {
 		words = append(words, p.Harm.Words()...)
 	}
-	slices.Sort(words)
-	return slices.Compact(words)
+	return lists.SortedSet(words)
 }

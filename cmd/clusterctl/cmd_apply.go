@@ -389,7 +389,7 @@ func (o *exportOptions) exportConf(ctx context.Context) error {
 		return err
 	}
 	if len(conf.errs) > 0 || conf.Root().Section("totem") == nil {
-		return problem.Refusal(problem.CodeConfErrors, "", howto.Step("To list the errors, run", proposal("conf", "check", "--file", o.file)),
+		return problem.Refusal(problem.CodeConfErrors, "", howto.Step("To list the errors, run", howto.Tool("conf", "check", "--file", o.file)),
 			"cannot export %s: not a valid corosync configuration", conf.displayName())
 	}
 	if o.release == "" {

@@ -198,9 +198,7 @@ func linkSummary(link int, paths []netcheck.Path) []cli.Cell {
 	var ports []string
 	multicast, loss, mtu := "-", 0.0, 0
 	for _, p := range paths {
-		if port := strconv.Itoa(p.Port); !slices.Contains(ports, port) {
-			ports = append(ports, port)
-		}
+		ports = lists.AppendNew(ports, strconv.Itoa(p.Port))
 		loss = max(loss, p.Loss)
 		if p.MTU > 0 && (mtu == 0 || p.MTU < mtu) {
 			mtu = p.MTU
@@ -228,9 +226,7 @@ func printPaths(ui *console, paths []netcheck.Path) error {
 	var names []string
 	cells := map[[2]string]cli.Cell{}
 	for _, p := range paths {
-		if !slices.Contains(names, p.From) {
-			names = append(names, p.From)
-		}
+		names = lists.AppendNew(names, p.From)
 		cells[[2]string{p.From, p.To}] = pathCell(p)
 	}
 	if ui.Folds(len(names)) {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // completionCmd prints the scripts with which shells complete command lines.
@@ -153,8 +154,7 @@ func (target *clusterTarget) knownNodes(c *cobra.Command) []string {
 		}
 		all = append(all, names...)
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return lists.SortedSet(all)
 }
 
 func completeOutput(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {

@@ -173,7 +173,7 @@ func warnOfFinding(ui *console, f *confFile, r corosyncconf.Release, format stri
 	if finding.Line > 0 {
 		message = fmt.Sprintf("%d:%d: %s", finding.Line, finding.Col, message)
 	}
-	ui.warn("", howto.Step("For details, run", proposal(check...)), format, f.displayName(), message)
+	ui.warn("", howto.Step("For details, run", howto.Tool(check...)), format, f.displayName(), message)
 }
 
 // warnOfCorosync1 warns if a file for corosync 1 is read for release r.

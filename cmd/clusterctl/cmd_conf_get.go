@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
@@ -74,7 +75,7 @@ func badPath(err error) error { return problem.Refusal(problem.CodeBadPath, "", 
 func confGet(ui *console, f *confFile, path *corosyncconf.KeyPath, r corosyncconf.Release) error {
 	warnOfCorosync1(ui, f, r)
 	warnOfErrors(ui, f, r)
-	found, err := settingsAt(f.File, path)
+	found, err := status.SettingsAt(f.File, path)
 	switch {
 	case errors.Is(err, corosyncconf.ErrNoNode):
 		return problem.Refusal(problem.CodeNotSet, "", howto.None, "%s: %v", f.displayName(), err)
@@ -94,14 +95,6 @@ func shownValue(path corosyncconf.KeyPath, value string) string {
 		return corosyncconf.Hidden
 	}
 	return value
-}
-
-// settingsAt returns what is set at the path. Without a path it returns everything that is set.
-func settingsAt(f *corosyncconf.File, path *corosyncconf.KeyPath) ([]corosyncconf.Setting, error) {
-	if path == nil {
-		return f.Settings(), nil
-	}
-	return f.Get(*path)
 }
 
 // printSettings prints the value at the path. For a section it prints every value with its

@@ -141,7 +141,7 @@ func checkNoEqualSigns(c *cobra.Command, list []string) error {
 	}
 	return &usageError{
 		fmt.Errorf("invalid argument %q: the path and the value must be separate arguments", list[0]),
-		howto.Step("Use a space instead of an equals sign", proposal(typed...)),
+		howto.Step("Use a space instead of an equals sign", howto.Tool(typed...)),
 	}
 }
 
@@ -277,7 +277,7 @@ func warnOfUnfinishedConversion(ui *console, f *confFile, after *corosyncconf.Fi
 	if i := slices.IndexFunc(added, isError); i >= 0 && slices.ContainsFunc(after.Check(corosyncconf.Target{Release: r}), isError) {
 		ui.warn(problem.CodeConfErrors,
 			howto.Join(howto.Step("Revert the change, or finish converting the file"),
-				howto.Step("To list the remaining errors, run", proposal("conf", "check", "--for", r.String(), "--file", f.path))),
+				howto.Step("To list the remaining errors, run", howto.Tool("conf", "check", "--for", r.String(), "--file", f.path))),
 			"%s is not yet valid for corosync %s, and is no longer valid for 2.4: %s", f.displayName(), r, added[i].Message)
 	}
 }
@@ -319,7 +319,7 @@ func (o *confEditOptions) applyToCopy(f *confFile, r corosyncconf.Release) (*cor
 			return nil, err
 		}
 		remedy := howto.Join(
-			howto.Step("Fix the syntax errors first. To list them, run", proposal("conf", "check", "--file", f.path)),
+			howto.Step("Fix the syntax errors first. To list them, run", howto.Tool("conf", "check", "--file", f.path)),
 			howto.Or("Alternatively, use --force to edit the file anyway"))
 		return nil, problem.Refusal(problem.CodeConfErrors, "", remedy, "%v; cannot determine which section each key belongs to", f.errs[i])
 	}

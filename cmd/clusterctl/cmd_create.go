@@ -311,10 +311,10 @@ func (o *createOptions) checkClusterFlags(list []string) error {
 	switch {
 	case o.target.cluster != "" && o.target.cluster != list[0]:
 		return &usageError{fmt.Errorf("create takes the cluster name as its first argument, not from -c"),
-			howto.Step("Run this command instead, with your other flags", proposal(append([]string{"create", o.target.cluster}, list...)...))}
+			howto.Step("Run this command instead, with your other flags", howto.Tool(append([]string{"create", o.target.cluster}, list...)...))}
 	case o.target.host != "" && len(list) == 1:
 		return &usageError{fmt.Errorf("no nodes were given, so create would set up the cluster on this machine instead of %s", o.target.host),
-			howto.Step("Specify the node as an argument", proposal("create", list[0], "NODE"))}
+			howto.Step("Specify the node as an argument", howto.Tool("create", list[0], "NODE"))}
 	}
 	return nil
 }
@@ -338,7 +338,7 @@ func (o *createOptions) checkNameGiven(ctx context.Context, name string, list []
 	}
 	const message = "the cluster name may be missing: this would create a cluster named %s with %s"
 	remedy := howto.Join(
-		howto.Step("Specify the cluster name before the nodes", proposal(append([]string{"create", "NAME", name}, list...)...)),
+		howto.Step("Specify the cluster name before the nodes", howto.Tool(append([]string{"create", "NAME", name}, list...)...)),
 		howto.If(fmt.Sprintf("If %s really is the cluster name, use --yes to confirm it", name)))
 	if !interactive && !o.runner.dryRun {
 		return problem.Refusal(problem.CodeNeedsYes, "", remedy, message, name, problem.NamesOrCount(nodes))

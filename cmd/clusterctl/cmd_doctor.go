@@ -186,7 +186,7 @@ func printLimits(ui *console, limits problem.Problems) {
 		fmt.Fprint(ui.Out, ui.Paragraph("limit    ", fmt.Sprintf("%s [%s]", p.Message, p.Code)))
 	}
 	if len(limits) > 0 {
-		details := "See " + ui.completed(proposal("whatif")).String() + " for details and remedies"
+		details := "See " + ui.completed(howto.Tool("whatif")).String() + " for details and remedies"
 		fmt.Fprint(ui.Out, ui.Remedy(findingIndent, howto.Step(details)))
 	}
 }

@@ -339,7 +339,7 @@ func printRecurring(ui *console, incidents []events.Incident) {
 	isOngoing := func(i events.Incident) bool { return i.Ongoing }
 	printLastIncidents(ui, "Ongoing incidents found in the logs:", lists.Filter(incidents, isOngoing))
 	printLastIncidents(ui, "Recent incidents that may recur:", lists.Filter(incidents, isOver))
-	fmt.Fprint(ui.Out, ui.Remedy("  ", ui.withFlags(howto.Step("For details and suggested fixes, run", proposal("events")))))
+	fmt.Fprint(ui.Out, ui.Remedy("  ", ui.withFlags(howto.Step("For details and suggested fixes, run", howto.Tool("events")))))
 }
 
 func isOver(i events.Incident) bool { return !i.Ongoing }

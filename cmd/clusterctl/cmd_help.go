@@ -58,7 +58,7 @@ func printOverview(ui *console, root *cobra.Command) error {
 
 	width := ui.helpWidth()
 	_, err := fmt.Fprintf(ui.Out, "%s\nMain commands:\n%s\nExamples:\n%s\n\nMore help:\n%s",
-		wrap("", root.Short+".", width), helpTable(commands, width), root.Example, helpTable(more, width))
+		cli.Prose("", root.Short+".", width), helpTable(commands, width), root.Example, helpTable(more, width))
 	return err
 }
 
@@ -91,7 +91,7 @@ func printCommands(w io.Writer, c *cobra.Command, width int) {
 		fmt.Fprintf(w, "\n%s\n", title)
 		for _, sub := range commandsInHelpOrder(c) {
 			if sub.IsAvailableCommand() && sub.GroupID == group {
-				fmt.Fprint(w, wrap(fmt.Sprintf("  %-*s  ", sub.NamePadding()-1, sub.Name()), sub.Short, width))
+				fmt.Fprint(w, cli.Prose(fmt.Sprintf("  %-*s  ", sub.NamePadding()-1, sub.Name()), sub.Short, width))
 			}
 		}
 	}
@@ -142,14 +142,10 @@ func alignedRows(rows []helpRow, column, width int) string {
 			b.WriteString("  " + row.term + "\n")
 			row.term = ""
 		}
-		b.WriteString(wrap(fmt.Sprintf("  %-*s  ", max(column, 8), row.term), row.text, width))
+		b.WriteString(cli.Prose(fmt.Sprintf("  %-*s  ", max(column, 8), row.term), row.text, width))
 	}
 	return b.String()
 }
-
-// wrap returns text after head, in lines of at most width columns that begin under the text.
-// A command in backquotes stays on one line.
-func wrap(head, text string, width int) string { return cli.Prose(head, text, width) }
 
 // fitProse wraps those paragraphs of text again that are wider than width. Indented lines are tables,
 // so a paragraph that has some stays as it is.
@@ -159,7 +155,7 @@ func fitProse(text string, width int) string {
 		parts[i] += "\n"
 		isTooWide := slices.ContainsFunc(strings.Split(part, "\n"), func(line string) bool { return len(line) > width })
 		if isTooWide && !strings.Contains("\n"+part, "\n  ") {
-			parts[i] = wrap("", strings.ReplaceAll(part, "\n", " "), width)
+			parts[i] = cli.Prose("", strings.ReplaceAll(part, "\n", " "), width)
 		}
 	}
 	return strings.Join(parts, "\n")

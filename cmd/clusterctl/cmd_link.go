@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // linkOptions are the options of link add, link set and link remove.
@@ -73,9 +73,9 @@ func (o *linkOptions) toLinkChange(c *cobra.Command, list []string) (planner.Lin
 	var err error
 	isOnlyInterface := c.Name() == "add" && len(list) == 1 && nic.IsName(list[0])
 	if _, err := netip.ParsePrefix(list[0]); err == nil || isOnlyInterface {
-		remedy := howto.Step("To list the link numbers, run", proposal("link", "list"))
+		remedy := howto.Step("To list the link numbers, run", howto.Tool("link", "list"))
 		if c.Name() == "add" {
-			remedy = howto.Step("To add a second link, run", proposal("link", "add", "1", list[0]))
+			remedy = howto.Step("To add a second link, run", howto.Tool("link", "add", "1", list[0]))
 		}
 		return l, &usageError{fmt.Errorf("%s requires a link number as its first argument", commandPath(c)), remedy}
 	}
@@ -358,9 +358,7 @@ func printLinkMatrix(s *cli.Streams, links []status.LinkInfo) error {
 	for _, l := range links {
 		numbers = append(numbers, strconv.Itoa(l.Number))
 		for _, n := range l.Nodes {
-			if !slices.Contains(names, n.Name) {
-				names = append(names, n.Name)
-			}
+			names = lists.AppendNew(names, n.Name)
 			for to, p := range n.Peers {
 				text := "-"
 				if p.State == "connected" {

@@ -393,7 +393,7 @@ func (o *statusOptions) showMetrics(ctx context.Context) error {
 	if o.watch {
 		return &usageError{
 			errors.New("--watch cannot be used with -o prometheus"),
-			howto.Step("Run this command periodically instead, for example from a timer", proposal("status", "-o", "prometheus")),
+			howto.Step("Run this command periodically instead, for example from a timer", howto.Tool("status", "-o", "prometheus")),
 		}
 	}
 

@@ -73,14 +73,14 @@ func warnOfNodes(ui *console, confs []status.NodeConf) {
 		case !c.Reached:
 			ps.Report(true, problem.OfNode(c.Node, c.Err))
 		case c.File == nil:
-			remedy := howto.Step("Copy the cluster's configuration to the node", proposal("conf", "sync"))
+			remedy := howto.Step("Copy the cluster's configuration to the node", howto.Tool("conf", "sync"))
 			ps.Warn(problem.CodeConfigInvalid, c.Node, remedy, "%s", whyUnknown(c))
 		case !c.Same:
 			others = append(others, c.Node)
 		}
 	}
 	if others != nil {
-		ps.Warn(problem.CodeConfigDrift, "", howto.Step("To see the differences, run", proposal("conf", "diff")),
+		ps.Warn(problem.CodeConfigDrift, "", howto.Step("To see the differences, run", howto.Tool("conf", "diff")),
 			"corosync.conf on %s differs from the cluster's configuration", strings.Join(others, ", "))
 	}
 	ui.printProblems(ps)

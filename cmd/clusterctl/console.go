@@ -127,7 +127,7 @@ func (ui *console) println(text string) error { return ui.printf("%s\n", text) }
 
 // printNextStep prints, below a result, the clusterctl command that the admin will need next.
 func (ui *console) printNextStep(sentence string, words ...string) error {
-	_, err := fmt.Fprint(ui.Out, ui.Remedy("  ", ui.withFlags(howto.Step(sentence, proposal(words...)))))
+	_, err := fmt.Fprint(ui.Out, ui.Remedy("  ", ui.withFlags(howto.Step(sentence, howto.Tool(words...)))))
 	return err
 }
 

@@ -164,9 +164,9 @@ func (runner *taskRunner) outcomeOfError(err error) (outcome string, remedy howt
 // describeUnfinished says why an operation is unfinished. The remedy has the commands that continue or end it.
 func (runner *taskRunner) describeUnfinished(open *operation.UnfinishedOpError) (outcome string, remedy howto.Remedy) {
 	command := func(words ...string) howto.Command {
-		return runner.ui.completed(proposal(append([]string{"-H", open.Node, "op"}, words...)...))
+		return runner.ui.completed(howto.Tool(append([]string{"-H", open.Node, "op"}, words...)...))
 	}
-	diagnose := howto.If("If the cause is unclear, run", runner.ui.completed(proposal("-H", open.Node, "doctor")))
+	diagnose := howto.If("If the cause is unclear, run", runner.ui.completed(howto.Tool("-H", open.Node, "doctor")))
 
 	switch {
 	case open.NotRestored:

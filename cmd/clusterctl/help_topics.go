@@ -160,7 +160,7 @@ func exitCodesTopic(width int) string {
 	var b strings.Builder
 	b.WriteString("Exit codes:\n\n")
 	for _, e := range exitCodes {
-		b.WriteString(wrap(fmt.Sprintf("  %3d  ", e.code), e.meaning, width))
+		b.WriteString(cli.Prose(fmt.Sprintf("  %3d  ", e.code), e.meaning, width))
 	}
 	return b.String() + "\n" + exitCodesRule + "\n"
 }
@@ -352,7 +352,7 @@ func wrapAdvice(section string, width int) string {
 			head, paragraph = "- ", list
 		}
 		for item := range strings.SplitSeq(paragraph, "\n- ") {
-			b.WriteString(wrap(head, strings.Join(strings.Fields(item), " "), width))
+			b.WriteString(cli.Prose(head, strings.Join(strings.Fields(item), " "), width))
 		}
 	}
 	return b.String()
@@ -419,18 +419,18 @@ func explainCode(code string, width int) string {
 			if row.term != code {
 				continue
 			}
-			text := wrap(code+": ", row.text, width)
+			text := cli.Prose(code+": ", row.text, width)
 			if g.next == "" {
 				text += wrapAdvice(adviceFor(code), width)
 			} else {
-				text += "\n" + wrap("", "To see the affected line and how to fix it, run:", width) + "  " + g.next + "\n"
+				text += "\n" + cli.Prose("", "To see the affected line and how to fix it, run:", width) + "  " + g.next + "\n"
 			}
-			parts = append(parts, text+"\n"+wrap("Category: ", g.title, width))
+			parts = append(parts, text+"\n"+cli.Prose("Category: ", g.title, width))
 		}
 	}
 	for _, e := range exitCodes {
 		if strconv.Itoa(e.code) == code {
-			parts = append(parts, wrap("Exit code "+code+": ", e.meaning, width))
+			parts = append(parts, cli.Prose("Exit code "+code+": ", e.meaning, width))
 		}
 	}
 	return strings.Join(parts, "\n")

@@ -59,16 +59,16 @@ var sameVerbs = [][]string{
 // otherJobs has the guesses and the commands of other tools that no single command here matches, by what to do instead.
 var otherJobs = map[howto.Remedy][]string{
 	howto.Join(
-		howto.Step("To replace a failed node, keep it off, give the new machine the same host name, and add it", proposal("add", "NODE")),
-		howto.OrIf("If the new machine has another name, first remove the failed node", proposal("delnode", "--offline", "NODE")),
+		howto.Step("To replace a failed node, keep it off, give the new machine the same host name, and add it", howto.Tool("add", "NODE")),
+		howto.OrIf("If the new machine has another name, first remove the failed node", howto.Tool("delnode", "--offline", "NODE")),
 	): {"replace"},
 	howto.Join(
-		howto.Step("To power off one node, run", proposal("stop", "--poweroff", "NODE")),
-		howto.Or("To power off the whole cluster, run", proposal("stop", "--all", "--poweroff")),
+		howto.Step("To power off one node, run", howto.Tool("stop", "--poweroff", "NODE")),
+		howto.Or("To power off the whole cluster, run", howto.Tool("stop", "--all", "--poweroff")),
 	): {"shutdown", "poweroff"},
 	howto.Join(
-		howto.Step("To remove a node from the cluster, run", proposal("delnode", "NODE")),
-		howto.Or("To remove it and keep using it as a standalone machine, run", proposal("separate", "NODE")),
+		howto.Step("To remove a node from the cluster, run", howto.Tool("delnode", "NODE")),
+		howto.Or("To remove it and keep using it as a standalone machine, run", howto.Tool("separate", "NODE")),
 	): {"leave"},
 	howto.Step("Use pcs or crm to manage Pacemaker resources and fencing (STONITH)"): {
 		"resource", "constraint", "property", "stonith", "fence", "cib",

@@ -13,9 +13,6 @@ import (
 // flags when they are proposed.
 var withoutCluster = []string{"create", "join", "key generate", "probe", "restore", "version"}
 
-// proposal returns a command of clusterctl, for a remedy.
-func proposal(words ...string) howto.Command { return howto.Tool(words...) }
-
 // withFlags completes the commands of a remedy.
 func (ui *console) withFlags(remedy howto.Remedy) howto.Remedy { return remedy.Completed(ui.complete) }
 

@@ -97,7 +97,7 @@ func TestEveryCommandThatIsProposedIsAboutTheSameCluster(t *testing.T) {
 			want = "clusterctl " + path
 			without = slices.Delete(without, i, i+1)
 		}
-		if got := sh.ui.completed(proposal(strings.Fields(path)...)).String(); got != want {
+		if got := sh.ui.completed(howto.Tool(strings.Fields(path)...)).String(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 		if example := testShared(Env{}).ui.completed(firstExample(c)).String(); c.Example != "" && !strings.Contains(c.Example, example) {

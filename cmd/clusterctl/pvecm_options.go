@@ -209,7 +209,7 @@ func (o *pvecmNodeOptions) priorityWarnings() problem.Problems {
 	for n := range o.link {
 		if _, priority := parsePvecmLink(&reportedElsewhere, n, o.link[n]); priority != nil {
 			remedy := howto.Step("To change the priority after joining, run",
-				proposal("link", "set", strconv.Itoa(n), "--priority", strconv.Itoa(*priority)))
+				howto.Tool("link", "set", strconv.Itoa(n), "--priority", strconv.Itoa(*priority)))
 			warnings.Warn(problem.CodeBadLink, "", remedy,
 				"ignoring the priority of link %d: link priorities are cluster-wide settings", n)
 		}

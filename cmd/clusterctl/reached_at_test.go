@@ -24,7 +24,7 @@ func TestANodeIsNamedByTheWayThatLedToIt(t *testing.T) {
 		"n2":  "clusterctl -H root@10.0.0.2:2222 op undo",
 		"n 3": "clusterctl -H 'n 3' op undo",
 	} {
-		if got := sh.ui.completed(proposal("-H", node, "op", "undo")).String(); got != want {
+		if got := sh.ui.completed(howto.Tool("-H", node, "op", "undo")).String(); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

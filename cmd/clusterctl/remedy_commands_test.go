@@ -264,7 +264,7 @@ func TestAWrongRemedyIsFound(t *testing.T) {
 		`howto.Tool("add", "MACHINE")`,
 		`howto.Tool("-H", host, "delnode", "--dead", name)`,
 		`howto.Tool(append([]string{"start", "--now"}, names...)...)`,
-		`words := []string{"stop", name}; words = append(words, "--hard"); proposal(words...)`,
+		`words := []string{"stop", name}; words = append(words, "--hard"); howto.Tool(words...)`,
 		`ps.AddWith(code, "", howto.Step("Run", howto.Shell("true")), "")`,
 		`remedy := howto.Step("Run", howto.Shell("true")); ps.WarnWith(code, "", howto.Join(remedy), "")`,
 		`ps.AddWith(code, "", b.Outer(), "")`,

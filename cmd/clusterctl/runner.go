@@ -154,7 +154,7 @@ func (runner *taskRunner) runChange(f func() error) error {
 	signal.Notify(unread, syscall.SIGPIPE)
 	defer signal.Stop(unread)
 	if runner.env.Changing != nil {
-		list := runner.ui.completed(proposal("op", "list"))
+		list := runner.ui.completed(howto.Tool("op", "list"))
 		runner.env.Changing.Store(&list)
 		defer runner.env.Changing.Store(nil)
 	}

@@ -46,7 +46,7 @@ func (o *statusOptions) watchStatus(ctx context.Context) error {
 	if o.ui.json() {
 		return &usageError{
 			errors.New("--watch cannot be used with -o json"),
-			howto.Step("Run this command periodically instead", proposal("status", "-o", "json")),
+			howto.Step("Run this command periodically instead", howto.Tool("status", "-o", "json")),
 		}
 	}
 
@@ -296,15 +296,12 @@ func (w *statusWatch) writeProblems(out io.Writer) {
 	s := w.status
 	st := w.ui.To(out)
 	if len(s.Problems) > 0 {
-		fmt.Fprintf(out, "\nProblems (for remedies, run %s):\n", cli.Clean(w.ui.completed(proposal("doctor")).String()))
+		fmt.Fprintf(out, "\nProblems (for remedies, run %s):\n", cli.Clean(w.ui.completed(howto.Tool("doctor")).String()))
 	}
 	for _, p := range w.ui.foldProblems(s.Problems) {
 		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity]
 		text, _, _ := strings.Cut(p.Message, "\n")
-		if p.Node != "" {
-			text = p.Node + ": " + text
-		}
-		fmt.Fprintf(out, "  %s  %s\n", st.Style(style, fmt.Sprintf("%-7s", p.Severity)), cli.Clean(text))
+		fmt.Fprintf(out, "  %s  %s\n", st.Style(style, fmt.Sprintf("%-7s", p.Severity)), cli.Clean(withNode(p.Node, text)))
 	}
 }
 

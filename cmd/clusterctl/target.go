@@ -100,12 +100,12 @@ func (target *clusterTarget) onlySavedCluster() (string, error) {
 
 	switch len(known) {
 	case 0:
-		remedy := howto.Step("Specify any cluster node with -H, for example", proposal("-H", "n1", "status"))
+		remedy := howto.Step("Specify any cluster node with -H, for example", howto.Tool("-H", "n1", "status"))
 		return "", problem.Refusal(problem.CodeNoCluster, "", remedy, noClusterMessage, contacts.Dir)
 	case 1:
 		return known[0], nil
 	default:
-		remedy := howto.Step("Select a cluster with -c, for example", proposal("-c", known[0], "status"))
+		remedy := howto.Step("Select a cluster with -c, for example", howto.Tool("-c", known[0], "status"))
 		return "", problem.Refusal(problem.CodeNoCluster, "", remedy, "no cluster specified, and several are saved: %s", strings.Join(known, ", "))
 	}
 }

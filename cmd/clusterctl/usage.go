@@ -112,8 +112,8 @@ func noArguments(c *cobra.Command, arg string) error {
 	}
 	words := func(flag string) []string { return append([]string{flag, arg}, strings.Fields(path)...) }
 	return &usageError{err, howto.Join(
-		howto.If(fmt.Sprintf("If %s is a cluster name, use -c", arg), proposal(words("-c")...)),
-		howto.If(fmt.Sprintf("If %s is a node name, use -H", arg), proposal(words("-H")...)),
+		howto.If(fmt.Sprintf("If %s is a cluster name, use -c", arg), howto.Tool(words("-c")...)),
+		howto.If(fmt.Sprintf("If %s is a node name, use -H", arg), howto.Tool(words("-H")...)),
 	)}
 }
 
@@ -147,7 +147,7 @@ func firstExample(c *cobra.Command) howto.Command {
 		if isChosen && (words[0] == "-H" || words[0] == "-c") {
 			words = words[2:]
 		}
-		return proposal(words...)
+		return howto.Tool(words...)
 	}
 	return helpLine(c)
 }

@@ -59,7 +59,7 @@ type Path struct {
 }
 
 // SetMulticastLoss records how many percent of the multicast were lost on a path.
-func SetMulticastLoss(p *Path, loss float64) {
+func (p *Path) SetMulticastLoss(loss float64) {
 	ok := loss <= maxLoss
 	p.multicastLoss, p.Multicast = loss, &ok
 }
@@ -126,11 +126,11 @@ type Founding struct {
 	Problems  problem.Problems // what create would refuse, or warn of
 }
 
-// AddSurvey records the survey of a node. It is no method, because package cluster publishes those of Check.
-func AddSurvey(c *Check, name string, s *Survey) { c.surveys[name] = s }
+// AddSurvey records the survey of a node.
+func (c *Check) AddSurvey(name string, s *Survey) { c.surveys[name] = s }
 
 // AddPaths records measured paths.
-func AddPaths(c *Check, paths ...Path) { c.paths = append(c.paths, paths...) }
+func (c *Check) AddPaths(paths ...Path) { c.paths = append(c.paths, paths...) }
 
 // OfNodes begins a check of nodes whose facts are known. The facts are in the order of
 // s.Nodes. unreached has the problems of the nodes that did not answer, or could not be named.
@@ -213,10 +213,7 @@ func newCheck(s Spec, facts []*node.Facts) *Check {
 // addLinks adds the links of a configuration with the nodes' addresses. An address that its
 // node does not have becomes a finding.
 func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) string) {
-	all := make([]*node.Facts, len(c.names))
-	for i, n := range c.names {
-		all[i] = c.facts[n]
-	}
+	all := c.allFacts()
 	for _, number := range conf.Links() {
 		conf.Totem.Transport = c.transport
 		l := checkLink{number: number, nodeCount: len(conf.Nodes), addrs: map[string]netip.Addr{}}

@@ -64,7 +64,7 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 					"cannot check interfaces, libraries and memory: %v", err)
 				return
 			}
-			AddSurvey(c, name, s)
+			c.AddSurvey(name, s)
 		})
 	}
 	m.run(ctx, nodes, p)
@@ -248,9 +248,9 @@ func (m *measurement) addPath(l checkLink, from, to string, sender, receiver pro
 		p.RTTMax, p.Jitter = inMilliseconds(sent.RTT.Max), inMilliseconds(sent.RTT.Jitter)
 	}
 	if l.group.IsValid() {
-		SetMulticastLoss(&p, lossPercent(sender.Multicast[l.number], got.Multicast))
+		p.SetMulticastLoss(lossPercent(sender.Multicast[l.number], got.Multicast))
 	}
-	AddPaths(m.Check, p)
+	m.AddPaths(p)
 }
 
 // lossPercent is the lost share in percent, to two decimal places.

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/secret"
 )
 
@@ -29,7 +30,7 @@ type NodeValues struct {
 
 // Values returns what the nodes have at a path. If path is nil, it returns all settings and no differences.
 func Values(v *view.View, path *corosyncconf.KeyPath) (*ConfValues, error) {
-	settings, err := settingsAt(v.Conf, path)
+	settings, err := SettingsAt(v.Conf, path)
 	if err != nil {
 		return nil, err
 	}
@@ -38,11 +39,11 @@ func Values(v *view.View, path *corosyncconf.KeyPath) (*ConfValues, error) {
 		n := NodeValues{Conf: c, Effective: map[string]string{}}
 		has, runs := settings, settings // what is not known counts as the cluster's
 		if c.File != nil {
-			n.InFile, _ = settingsAt(c.File, path) // a node that is not in this file has no settings
+			n.InFile, _ = SettingsAt(c.File, path) // a node that is not in this file has no settings
 			has = n.InFile
 		}
 		if c.Runs != nil {
-			n.Running, _ = settingsAt(c.Runs, path)
+			n.Running, _ = SettingsAt(c.Runs, path)
 			runs = n.Running
 		}
 		asked := slices.Clone(n.Running)
@@ -68,7 +69,8 @@ func Values(v *view.View, path *corosyncconf.KeyPath) (*ConfValues, error) {
 	return all, nil
 }
 
-func settingsAt(f *corosyncconf.File, path *corosyncconf.KeyPath) ([]corosyncconf.Setting, error) {
+// SettingsAt returns what is set at the path. Without a path it returns everything that is set.
+func SettingsAt(f *corosyncconf.File, path *corosyncconf.KeyPath) ([]corosyncconf.Setting, error) {
 	if path == nil {
 		return f.Settings(), nil
 	}
@@ -177,13 +179,11 @@ func CheckConfs(v *view.View, release *corosyncconf.Release) *ConfCheck {
 		if c.File == nil {
 			continue
 		}
-		r := c.Release()
+		r := c.Release
 		if release != nil {
 			r = *release
 		}
-		if !slices.Contains(check.Releases, r.String()) {
-			check.Releases = append(check.Releases, r.String())
-		}
+		check.Releases = lists.AppendNew(check.Releases, r.String())
 		check.Checked++
 		findings := c.Check(r)
 		for _, f := range findings {

@@ -118,9 +118,8 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 	s.Problems = append(s.Problems, advice.WhyUnknown(v)...)
 	if arbiter == nil {
 		p := problem.OfNode(d.Host, err)
-		p.Severity = problem.Warning
 		p.Message = "cannot query the arbiter: " + p.Message
-		s.Problems = append(s.Problems, p)
+		s.Problems.Report(true, p)
 		return s
 	}
 	s.Problems = append(s.Problems, StrangersAt(v, arbiter)...)

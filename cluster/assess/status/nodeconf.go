@@ -18,14 +18,14 @@ type NodeConf struct {
 	File    *corosyncconf.File // nil: there is no file, or it is not known
 	Same    bool               // the file is byte for byte the one that speaks for the cluster
 	Hash    string
+	Release corosyncconf.Release // of corosync on the node
 
 	// Runs is the configuration that corosync uses; nil if it does not run. Pending has the
 	// differences to the file, each with what brings it into effect.
 	Runs    *corosyncconf.File
 	Pending []corosyncconf.Change
 
-	facts   *node.Facts
-	release corosyncconf.Release
+	facts *node.Facts
 }
 
 // Confs returns the corosync.conf of each node, in the order of the View.
@@ -37,7 +37,7 @@ func Confs(v *view.View) []NodeConf {
 		if f := n.Facts; f != nil && !f.Knows(node.PartConf) {
 			c.Err = f.Unread()
 		} else if f != nil {
-			c.Reached, c.release = true, node.OldestRelease([]*node.Facts{f})
+			c.Reached, c.Release = true, node.OldestRelease([]*node.Facts{f})
 			c.Hash, c.Err = f.Conf.Hash, f.Conf.Err
 			if f.Conf.Exists {
 				c.File, c.Same = f.Conf.File, f.Conf.Hash == want
@@ -66,12 +66,12 @@ func (c *NodeConf) readRuntime(f *node.Facts) {
 			delete(db, key)
 		}
 	}
-	c.Runs = corosyncconf.Running(db, c.release)
+	c.Runs = corosyncconf.Running(db, c.Release)
 	if c.File == nil {
 		return
 	}
 	listed := len(c.File.Config().Nodes) > 0
-	c.Pending = slices.DeleteFunc(corosyncconf.Compare(c.Runs, c.File, c.release), func(ch corosyncconf.Change) bool {
+	c.Pending = slices.DeleteFunc(corosyncconf.Compare(c.Runs, c.File, c.Release), func(ch corosyncconf.Change) bool {
 		section, _, _ := strings.Cut(ch.Path, ".")
 		section, _, _ = strings.Cut(section, "[")
 		switch {
@@ -94,13 +94,7 @@ func (c NodeConf) Effective(p corosyncconf.KeyPath) string {
 	return c.facts.Runtime.Cmap["runtime.config."+key].Text
 }
 
-// Machine describes the node as corosync would see it at its start, as far as it is known.
-func (c NodeConf) Machine() *corosyncconf.Machine { return c.facts.ConfMachine() }
-
 // Check returns the faults that corosync on the node would see in its file when it starts.
 func (c NodeConf) Check(r corosyncconf.Release) []corosyncconf.Finding {
-	return c.File.Check(corosyncconf.Target{Release: r, Here: c.Machine(), PVE: c.facts.PVE != nil})
+	return c.File.Check(corosyncconf.Target{Release: r, Here: c.facts.ConfMachine(), PVE: c.facts.PVE != nil})
 }
-
-// Release is the release of corosync on the node.
-func (c NodeConf) Release() corosyncconf.Release { return c.release }

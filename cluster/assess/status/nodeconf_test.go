@@ -49,7 +49,7 @@ func TestConfsOfTheNodes(t *testing.T) {
 	}
 	w.Machine("n3").Stop("corosync")
 	edited("n3", "    version: 2\n", "    version 2\n")
-	if n3 := status.Confs(w.View(t))[2]; n3.Same || n3.Err == nil || n3.Runs != nil || len(n3.Check(n3.Release())) == 0 {
+	if n3 := status.Confs(w.View(t))[2]; n3.Same || n3.Err == nil || n3.Runs != nil || len(n3.Check(n3.Release)) == 0 {
 		t.Errorf("n3: %+v", n3)
 	}
 

@@ -99,10 +99,6 @@ func diagnoseDevice(ps *problem.Problems, v *view.View) {
 
 // diagnoseSplit reports a split: the nodes that answer have more than one membership.
 func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
-	var texts []string
-	for _, p := range s.Partitions {
-		texts = append(texts, text.PlusList(p))
-	}
 	remedy := cmp.Or(advice.HowToRejoin(v), advice.HowToStopAhead(v), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
 		var commands []howto.Command
@@ -115,7 +111,7 @@ func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.
 	if s.Quorum.QuoratePartitions > 1 {
 		remedy = howto.Join(howto.Step("End the split brain first"), remedy)
 	}
-	ps.Add(problem.CodePartition, "", remedy, "the cluster is split: %s", strings.Join(texts, " | "))
+	ps.Add(problem.CodePartition, "", remedy, "the cluster is split: %s", splitText(s))
 }
 
 // diagnoseOperations finds operations that are running, and those that were interrupted.

@@ -22,7 +22,7 @@ import (
 // then lists the stop in Plan.Stops for Enforce.
 func Check(ps *problem.Problems, v *view.View, s risk.Stop) quorum.Tally {
 	d := Of(v, s, Evidence{})
-	addNew(ps, d.Problems(s.Options))
+	*ps = lists.AppendNew(*ps, d.Problems(s.Options)...) // the turns of a rolling run share many
 	return d.Quorum
 }
 
@@ -30,15 +30,6 @@ func Check(ps *problem.Problems, v *view.View, s risk.Stop) quorum.Tally {
 func Add(ps *problem.Problems, v *view.View, p *node.Plan, s risk.Stop) quorum.Tally {
 	p.Stops = append(p.Stops, s)
 	return Check(ps, v, s)
-}
-
-// addNew adds the problems that ps does not have yet. The turns of a rolling run share many.
-func addNew(ps *problem.Problems, more problem.Problems) {
-	for _, p := range more {
-		if !slices.Contains(*ps, p) {
-			*ps = append(*ps, p)
-		}
-	}
 }
 
 // Enforce asks the workloads' tools about the stops of a finished plan. It either refuses the plan, or adds the moves
@@ -65,12 +56,12 @@ func Enforce(
 		e.Accepted = accepted
 		d := Of(v, s, e)
 
-		addNew(&ps, d.Problems(s.Options))
+		ps = lists.AppendNew(ps, d.Problems(s.Options)...)
 		warnOfLostReserve(&ps, v, p.Quorum, s)
 		askBeforePowerOff(p, s, e.Machines)
 		announce(p, e.Resources, d.Outages)
 		if s.NoOutage {
-			addNew(&ps, findOperations(v))
+			ps = lists.AppendNew(ps, findOperations(v)...)
 		}
 	}
 
@@ -124,10 +115,10 @@ func AskToStop(
 
 	evidence[0].Accepted = accepted
 	d := Of(v, stop, evidence[0])
-	addNew(&reasons, d.Reasons())
-	addNew(&reasons, findOperations(v))
+	reasons = lists.AppendNew(reasons, d.Reasons()...)
+	reasons = lists.AppendNew(reasons, findOperations(v)...)
 	for _, f := range v.ReachedFacts() { // a yes needs evidence
-		addNew(&reasons, f.Unread())
+		reasons = lists.AppendNew(reasons, f.Unread()...)
 	}
 
 	answer := &Answer{

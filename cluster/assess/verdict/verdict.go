@@ -324,7 +324,7 @@ func (j *judge) judgeFencing(n *view.Node) {
 // stopsSideOf reports whether the stop ends a split brain, by stopping all nodes on the side of n at once.
 func (j *judge) stopsSideOf(n *view.Node) bool {
 	side := j.v.PartitionOf(n)
-	isSplitBrain := len(view.QuoratePartitions(view.Partitions(j.v))) > 1
+	isSplitBrain := j.v.QuorumState() == view.SplitBrain
 	return isSplitBrain && side != nil && !j.stop.ComesBack() && len(lists.Without(j.v.NamesIn(side), j.stop.Nodes)) == 0
 }
 

@@ -95,9 +95,7 @@ func (w *Weakness) add(r risk.Risk, f Failure) {
 	w.IsByDesign = w.IsByDesign && r.IsByDesign
 	w.Accept = append(w.Accept, lists.Without(acceptWords([]risk.Risk{r}), w.Accept)...)
 	w.Resources = append(w.Resources, r.Resources...)
-	if !slices.Contains(w.Failures, f.String()) {
-		w.Failures = append(w.Failures, f.String())
-	}
+	w.Failures = lists.AppendNew(w.Failures, f.String())
 }
 
 // Describe returns the message, and what it means for the resources.

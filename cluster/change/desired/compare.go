@@ -137,11 +137,11 @@ func namesOf(nodes []Node) []string { return machine.NodeNames(Specs(nodes)) }
 func (n Node) FindIn(v *view.View) *view.Node {
 	sameName := func(m view.Node) bool { return node.AddressKey(m.Name) == node.AddressKey(n.Name) }
 	sameHost := func(m view.Node) bool {
-		return !isAddress(m.Name) && !isAddress(n.Name) && node.SameHost(m.Name, n.Name)
+		return !view.IsIP(m.Name) && !view.IsIP(n.Name) && node.SameHost(m.Name, n.Name)
 	}
 	sameMachine := func(m view.Node) bool { // an entry without a name, or one that had none when the file was written
 		if m.Conf.Name != "" {
-			return isAddress(n.Name) && node.AddressKey(m.Conf.Addrs[0]) == node.AddressKey(n.Name)
+			return view.IsIP(n.Name) && node.AddressKey(m.Conf.Addrs[0]) == node.AddressKey(n.Name)
 		}
 		hasAddress := n.Links[0] != "" && node.AddressKey(m.Conf.Addrs[0]) == node.AddressKey(n.Links[0])
 		return hasAddress || m.Facts != nil && node.IsHostname(m.Facts.Hostname, n.Name)

@@ -84,11 +84,6 @@ func SameAddress(v *view.View, a, b string) bool {
 	return node.AddressKey(a) == node.AddressKey(b) || slices.ContainsFunc(Resolve(v, a), isOfB)
 }
 
-func isAddress(host string) bool {
-	_, err := netip.ParseAddr(host)
-	return err == nil
-}
-
 // Resolve returns the addresses that the nodes have found for a host.
 func Resolve(v *view.View, host string) []netip.Addr {
 	if a, err := netip.ParseAddr(host); err == nil {
@@ -112,14 +107,14 @@ func (f *File) NamesToResolve(v *view.View) []string {
 	for _, n := range f.Nodes {
 		entry := n.FindIn(v)
 		for link, host := range n.Links {
-			if !isAddress(host) && (entry == nil || entry.Conf.Addrs[link] != host) {
+			if !view.IsIP(host) && (entry == nil || entry.Conf.Addrs[link] != host) {
 				names[host] = true
 			}
 		}
 	}
 	if have := v.EffectiveConfig().Quorum.Device; have != nil && f.Device != nil && have.Host != f.Device.address() {
 		for _, host := range []string{have.Host, f.Device.address()} {
-			if isHost(host) && !isAddress(host) {
+			if isHost(host) && !view.IsIP(host) {
 				names[host] = true
 			}
 		}
@@ -169,7 +164,7 @@ func (c *Comparison) linkChange(link int, withAddresses bool) planner.LinkChange
 // ownAddress returns the node's IP address for a host, or else host, which the planner refuses.
 func (c *Comparison) ownAddress(n view.Node, host string) string {
 	for _, a := range Resolve(c.view, host) {
-		if !isAddress(host) && (n.Facts == nil || node.HasAddress(n.Facts, a)) {
+		if !view.IsIP(host) && (n.Facts == nil || node.HasAddress(n.Facts, a)) {
 			return a.String()
 		}
 	}

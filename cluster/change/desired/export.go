@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
@@ -121,7 +122,7 @@ func (x *exporter) exportSettings() {
 	}
 	for _, s := range settings {
 		text := s.Path.String()
-		if ownerOf(text) != howto.None || strings.HasPrefix(text, view.ParkedSection+".") {
+		if ownerOf(text) != howto.None || strings.HasPrefix(text, op.ParkedSection+".") {
 			continue
 		}
 		path, fault, _ := checkPath(text)

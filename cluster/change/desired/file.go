@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/model/machine"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // File describes a cluster. What it leaves out is not compared.
@@ -114,8 +115,7 @@ func (f *File) linkNumbers() []int {
 	for _, n := range f.Nodes {
 		numbers = slices.AppendSeq(numbers, maps.Keys(n.Links))
 	}
-	slices.Sort(numbers)
-	return slices.Compact(numbers)
+	return lists.SortedSet(numbers)
 }
 
 // listsAllLinks reports whether a link that the file does not name is unwanted. The address of a

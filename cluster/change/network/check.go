@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // Finding is a fault in the network of a node.
@@ -93,9 +94,7 @@ func findBadUse(v *view.View, all []Host) problem.Problems {
 			if mtus[network] == nil {
 				mtus[network] = map[int][]string{}
 			}
-			if !slices.Contains(mtus[network][d.MTU], n.Node) {
-				mtus[network][d.MTU] = append(mtus[network][d.MTU], n.Node)
-			}
+			mtus[network][d.MTU] = lists.AppendNew(mtus[network][d.MTU], n.Node)
 		}
 	}
 	netcheck.CheckLinkDevices(&ps, v, surveys)

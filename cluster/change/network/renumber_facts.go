@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
-	"slices"
 	"strings"
 
 	"clusterctl/cluster/assess/netcheck"
@@ -19,6 +18,7 @@ import (
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/workload/pve/pveconf"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -102,8 +102,7 @@ func (f RenumberFacts) query(rules []addressRule) (q search.Query) {
 			}
 		}
 	}
-	slices.Sort(q)
-	return slices.Compact(q)
+	return lists.SortedSet(q)
 }
 
 // subnetOf returns a network of the node that has an address, or the zero Prefix.

@@ -275,7 +275,7 @@ func TestOtherPlacesWithAnOldAddressAreNamed(t *testing.T) {
 // parkedAt gives the cluster the parked node n4.
 func parkedAt(address string) func(*corosyncconf.File) error {
 	return func(f *corosyncconf.File) error {
-		s := f.Root().AddSection(view.ParkedSection).AddSection("node")
+		s := f.Root().AddSection(op.ParkedSection).AddSection("node")
 		return errors.Join(s.Set("name", "n4"), s.Set("nodeid", "4"), s.Set("ring0_addr", address))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // ConfVersion is a corosync.conf that a cluster has or had.
@@ -69,9 +70,7 @@ func confHistory(v *view.View, past map[string][]node.Past) []ConfVersion {
 			c = &ConfVersion{Version: f.ConfigVersion(), Hash: hash, Text: text, Current: hash == current}
 			byHash[hash] = c
 		}
-		if !slices.Contains(c.Nodes, nodeName) {
-			c.Nodes = append(c.Nodes, nodeName)
-		}
+		c.Nodes = lists.AppendNew(c.Nodes, nodeName)
 	}
 	name := v.Conf.Config().Totem.ClusterName
 	for _, n := range v.Nodes {

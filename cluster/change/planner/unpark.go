@@ -138,7 +138,7 @@ func checkParked(ps *problem.Problems, v *view.View, n *view.Node) bool {
 
 // howToEditRecord returns the remedy that edits the entry of a parked node. format has a %s for the section's name.
 func howToEditRecord(format string) howto.Remedy {
-	return howto.If(fmt.Sprintf(format, view.ParkedSection), howto.Tool("conf", "edit"))
+	return howto.If(fmt.Sprintf(format, op.ParkedSection), howto.Tool("conf", "edit"))
 }
 
 // placeParked returns the entries under which parked nodes return. Links may have come, gone or moved meanwhile.

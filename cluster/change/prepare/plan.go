@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
@@ -202,9 +203,7 @@ func ringPorts(conf corosyncconf.Config, f *node.Facts) []node.Ports {
 	add := func(network netip.Prefix, link int) {
 		from, to := node.PortsToOpen(node.LinkPort(conf, link))
 		p := node.Ports{Network: network, Protocol: "udp", From: from - 1, To: to} // udp also uses the port below
-		if !slices.Contains(all, p) {
-			all = append(all, p)
-		}
+		all = lists.AppendNew(all, p)
 	}
 	i := slices.IndexFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.Label() == f.Node })
 	if i < 0 {

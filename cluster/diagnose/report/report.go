@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 	"clusterctl/internal/secret"
 )
 
@@ -151,9 +152,7 @@ func confsOf(v *view.View) []Conf {
 			continue
 		}
 		text := string(n.Facts.Conf.Bytes)
-		if !slices.Contains(texts, text) {
-			texts = append(texts, text)
-		}
+		texts = lists.AppendNew(texts, text)
 		nodes[text] = append(nodes[text], n.Name)
 	}
 	var all []Conf

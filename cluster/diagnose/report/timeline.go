@@ -75,8 +75,7 @@ func (p *page) nodeNames() []string {
 	for _, g := range p.Gaps {
 		names = append(names, g.Node)
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.SortedSet(names)
 }
 
 // lanes returns the lanes of the whole period. A node that has left the cluster has one if it had an incident.

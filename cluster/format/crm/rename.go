@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // Renaming is what a new name for a node means for the configuration in the CIB.
@@ -76,8 +78,7 @@ func NodesNamedIn(cib []byte) []string {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.SortedSet(names)
 }
 
 type renamer struct {

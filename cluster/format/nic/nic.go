@@ -17,9 +17,7 @@ func (s Stack) Parts(name string) []string {
 	all := []string{name}
 	for i := 0; i < len(all); i++ {
 		for _, lower := range s[all[i]] {
-			if !slices.Contains(all, lower) {
-				all = append(all, lower)
-			}
+			all = lists.AppendNew(all, lower)
 		}
 	}
 	return all

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // addressOption returns the option that gives the command the node's address on
@@ -38,13 +40,11 @@ func (n NodeSpec) addressRemedy(sentence string, link int, short bool) howto.Rem
 
 // listAddresses returns the sentence of a remedy that lists the addresses to choose from.
 func listAddresses(f *node.Facts) string {
-	if addresses := UsableAddresses(f); addresses != noAddress {
-		return "The following addresses are available on the node: " + addresses + "."
+	if len(view.AddressTexts(f)) > 0 {
+		return "The following addresses are available on the node: " + UsableAddresses(f) + "."
 	}
 	return "The node has no usable addresses."
 }
-
-const noAddress = "no address"
 
 // PickAddresses picks the node's address on each link. f has the facts of the
 // node, and all those of every node. The others resolve the node's name too,
@@ -192,16 +192,8 @@ func JoinAddrs(as []netip.Addr) string {
 
 // UsableAddresses lists the node's addresses that others can reach.
 func UsableAddresses(f *node.Facts) string {
-	var as []netip.Addr
-	for _, p := range f.Addrs {
-		if !p.Addr().IsLoopback() && !slices.Contains(as, p.Addr()) {
-			as = append(as, p.Addr())
-		}
-	}
-	if len(as) == 0 {
-		return noAddress
-	}
-	return JoinAddrs(as)
+	addresses := lists.AppendNew(nil, view.AddressTexts(f)...)
+	return cmp.Or(strings.Join(addresses, ", "), "no address")
 }
 
 const uniqueAddressRemedy = "Use a unique address for each node and link."

@@ -73,12 +73,12 @@ func (w LinkNetwork) isRouted() bool {
 // are the addresses that its name resolves to. They only choose among several that fit.
 func (w LinkNetwork) candidates(own, named []netip.Addr) []netip.Addr {
 	isNamed := func(a netip.Addr) bool { return slices.Contains(named, a) }
-	found := addressesThat(own, w.hasInSubnet)
+	found := lists.Filter(own, w.hasInSubnet)
 	if len(found) == 0 && w.isRouted() {
-		found = addressesThat(own, func(a netip.Addr) bool { return !w.isNearerElsewhere(a) && w.isInRange(a, isNamed(a)) })
+		found = lists.Filter(own, func(a netip.Addr) bool { return !w.isNearerElsewhere(a) && w.isInRange(a, isNamed(a)) })
 	}
 	for _, isBetter := range []func(netip.Addr) bool{func(a netip.Addr) bool { return !w.isNearerElsewhere(a) }, isNamed} {
-		if better := addressesThat(found, isBetter); len(better) > 0 {
+		if better := lists.Filter(found, isBetter); len(better) > 0 {
 			found = better
 		}
 	}
@@ -135,10 +135,6 @@ func sharedBits(a, b netip.Addr) int {
 	return bits
 }
 
-func addressesThat(all []netip.Addr, fits func(netip.Addr) bool) []netip.Addr {
-	return lists.Filter(all, fits)
-}
-
 // describe names the network in a message.
 func (w LinkNetwork) describe() string {
 	if !w.isRouted() {
@@ -181,7 +177,7 @@ func AddressesBeside(n NodeSpec, ps *problem.Problems, links []int, networks map
 		switch found := w.candidates(own, named); len(found) {
 		case 1:
 			addrs[link] = found[0].String()
-			own = addressesThat(own, func(a netip.Addr) bool { return a != found[0] })
+			own = lists.Filter(own, func(a netip.Addr) bool { return a != found[0] })
 		case 0:
 			ps.Add(problem.CodeAddress, n.Name, remedy("Configure an address in that network, or specify another address"),
 				"the node has no address in the cluster network for link %d (%s)", link, w.describe())

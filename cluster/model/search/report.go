@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // File has the lines of one path, from all nodes. It is never empty.
@@ -78,8 +79,7 @@ func wordsOf(matches []Match) []string {
 		}
 		words = append(words, word)
 	}
-	slices.Sort(words)
-	return slices.Compact(words)
+	return lists.SortedSet(words)
 }
 
 // CheckComplete refuses to rely on a search that has failed on a node.

@@ -2,7 +2,6 @@ package view
 
 import (
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -27,10 +26,7 @@ func IsCsync2Host(h csync2.Host, nodes ...Node) bool {
 
 // IsNameless reports whether a node is known only by address, so that a host list may have it under any name.
 func IsNameless(n Node) bool {
-	return !slices.ContainsFunc(knownNames(n), func(name string) bool {
-		_, err := netip.ParseAddr(name)
-		return err != nil
-	})
+	return !slices.ContainsFunc(knownNames(n), func(name string) bool { return !IsIP(name) })
 }
 
 func knownNames(n Node) []string {

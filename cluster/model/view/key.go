@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // NamesByKey are the nodes that were reached by the hash of their authkey, but for
@@ -76,8 +77,7 @@ func keyHolders(v *View) []string {
 			gone = append(gone, f.Owed.Nodes...)
 		}
 	}
-	slices.Sort(gone)
-	return slices.Compact(gone)
+	return lists.SortedSet(gone)
 }
 
 // MarkOfOtherKey returns the hash that stands for the cluster's key if that is not in KeyPath, and

@@ -12,10 +12,6 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes. It is a stored format:
-// docs/maintenance.md describes it. Its subsections are called node, because Proxmox VE's parser lets no other name repeat.
-const ParkedSection = op.ParkedSection
-
 // cibTypeKey is set in the entry of a parked node whose type in Pacemaker's CIB was changed.
 const cibTypeKey = "clusterctl_cib_type"
 
@@ -56,7 +52,7 @@ func parkedEntries(conf *corosyncconf.File) []ParkedEntry {
 		return nil
 	}
 	var all []ParkedEntry
-	for _, parked := range conf.Root().Sections(ParkedSection) {
+	for _, parked := range conf.Root().Sections(op.ParkedSection) {
 		for _, s := range parked.Sections("node") {
 			all = append(all, readParkedEntry(s))
 		}
@@ -92,9 +88,9 @@ func ringKey(link int) string { return fmt.Sprintf("ring%d_addr", link) }
 // RecordParked writes the entry that a node has in the nodelist of from into the parked section of conf.
 func RecordParked(conf, from *corosyncconf.File, n corosyncconf.Node, isRemoteInCIB bool) error {
 	DropParked(conf, n.Label())
-	parked := conf.Root().Section(ParkedSection)
+	parked := conf.Root().Section(op.ParkedSection)
 	if parked == nil {
-		parked = conf.Root().AddSection(ParkedSection)
+		parked = conf.Root().AddSection(op.ParkedSection)
 	}
 	options := append(nodelistSection(from, n.ID).Options(),
 		corosyncconf.Option{Key: "nodeid", Value: fmt.Sprint(n.ID)}, corosyncconf.Option{Key: "quorum_votes", Value: fmt.Sprint(n.Votes)})
@@ -109,7 +105,7 @@ func RecordParked(conf, from *corosyncconf.File, n corosyncconf.Node, isRemoteIn
 
 // DropParked removes the record of a node, and the parked section with its last one. It reports whether there was a record.
 func DropParked(conf *corosyncconf.File, name string) (wasThere bool) {
-	for _, parked := range conf.Root().Sections(ParkedSection) {
+	for _, parked := range conf.Root().Sections(op.ParkedSection) {
 		for _, s := range parked.Sections("node") {
 			if readParkedEntry(s).Label() == name {
 				wasThere = parked.RemoveSection(s)

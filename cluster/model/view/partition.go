@@ -22,7 +22,7 @@ func Partitions(v *View) []*Partition {
 	var parts []*Partition
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if n.Facts == nil || n.Facts.Runtime == nil || n.Facts.Runtime.Err != nil || n.Facts.RunsDefault() {
+		if !IsActive(n) || n.Facts.Runtime.Err != nil {
 			continue
 		}
 		members := n.Facts.Runtime.Quorum.Members

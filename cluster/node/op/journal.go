@@ -23,7 +23,8 @@ func Modernize(ops []Op) []Op {
 	return slices.DeleteFunc(ops, func(o Op) bool { return o.Kind == KindStartUnit && o.Name == "member" })
 }
 
-// ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes.
+// ParkedSection is the section of corosync.conf that has the nodelist entries of parked nodes. It is a stored format:
+// docs/maintenance.md describes it. Its subsections are called node, because Proxmox VE's parser lets no other name repeat.
 const ParkedSection = "clusterctl_parked"
 
 // FileContent is one state of a file.

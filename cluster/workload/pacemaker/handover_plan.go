@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -165,12 +166,8 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 			for _, b := range back {
 				undo.Ops = slices.Insert(undo.Ops, 0, b.On(name))
 			}
-			if !slices.Contains(do.Nodes, name) {
-				do.Nodes = append(do.Nodes, name)
-			}
-			if !slices.Contains(whats, what) {
-				whats = append(whats, what)
-			}
+			do.Nodes = lists.AppendNew(do.Nodes, name)
+			whats = lists.AppendNew(whats, what)
 		}
 		put := func(what, path, mode string, content []byte) {
 			add(what, op.NewFile(path, mode, p.AddBlob(content)).Put(), op.RestoreFile(path))

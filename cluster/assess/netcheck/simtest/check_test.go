@@ -145,7 +145,7 @@ func TestWhatACheckFinds(t *testing.T) {
 			paths: on(0, func(p *netcheck.Path) { p.MTU = 1400 }, "n1-n3", "n3-n1"),
 			want: []string{"error mtu n2: link 0: the MTU is 9000 on this node, but 1500 on n1 and n3",
 				"error mtu n3: link 0: packets larger than 1400 bytes are dropped between n3 and n1 in both directions"}},
-		{name: "multicast that stops", udp: true, paths: on(0, func(p *netcheck.Path) { netcheck.SetMulticastLoss(p, 60) }, "n1-n2", "n3-n2"),
+		{name: "multicast that stops", udp: true, paths: on(0, func(p *netcheck.Path) { p.SetMulticastLoss(60) }, "n1-n2", "n3-n2"),
 			want: []string{"error multicast n2: link 0: 60 % multicast packet loss from n1 and n3 to n2"}},
 		{name: "a name that is 127.0.1.1 on the node", says: edits{3: {looking("resolve:n3", "127.0.1.1 STREAM n3\n")}},
 			want: []string{"warning loopback n3: the node name resolves to the loopback address 127.0.1.1 locally"}},
@@ -532,8 +532,8 @@ func measuredCheck(spec netcheck.Spec, facts []*node.Facts, surveys map[string]s
 		if err != nil {
 			panic(err)
 		}
-		netcheck.AddSurvey(c, name, netcheck.ParseSurvey(sec))
+		c.AddSurvey(name, netcheck.ParseSurvey(sec))
 	}
-	netcheck.AddPaths(c, paths...)
+	c.AddPaths(paths...)
 	return c
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
 	"clusterctl/cluster/workload/pve/ha"
@@ -128,7 +129,7 @@ func TestTheNameOfAParkedNodeIsNoFormerName(t *testing.T) {
 	if len(pve.FindFormerNames(v)) != 1 {
 		t.Fatal("n4 is not found")
 	}
-	record := v.Conf.Root().AddSection(view.ParkedSection).AddSection("node")
+	record := v.Conf.Root().AddSection(op.ParkedSection).AddSection("node")
 	if err := errors.Join(record.Set("name", "n4"), record.Set("nodeid", "4"), record.Set("ring0_addr", "10.0.0.4")); err != nil {
 		t.Fatal(err)
 	}
