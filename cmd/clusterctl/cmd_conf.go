@@ -46,6 +46,17 @@ once, select one in brackets:
 		confShowCmd(sh), confUnsetCmd(sh), confSyncCmd(sh), confHistoryCmd(sh), confRestoreCmd(sh))
 }
 
+// confReadOptions are the options of conf show, conf get and conf diff.
+type confReadOptions struct {
+	ui            *console
+	runner        *taskRunner
+	file, release string
+}
+
+func newConfReadOptions(sh *shared) *confReadOptions {
+	return &confReadOptions{ui: sh.ui, runner: sh.runner}
+}
+
 // maxConf is how many bytes of a corosync.conf are read at most. The file of 384 nodes with 8
 // links is smaller than an eighth of that.
 const maxConf = 1 << 20

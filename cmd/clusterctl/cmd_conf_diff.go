@@ -13,14 +13,8 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-type confDiffOptions struct {
-	ui            *console
-	runner        *taskRunner
-	file, release string
-}
-
 func confDiffCmd(sh *shared) *cobra.Command {
-	o := &confDiffOptions{ui: sh.ui, runner: sh.runner}
+	o := newConfReadOptions(sh)
 	c := &cobra.Command{
 		Use:   "diff [OLD NEW]",
 		Short: "Compare corosync.conf across nodes, or compare two files",
@@ -39,14 +33,14 @@ Exits with 0 if there are no differences, and 3 otherwise.`,
   clusterctl conf diff corosync.conf.bak corosync.conf`,
 		ValidArgsFunction: completeFile,
 		Args:              args(cobra.MaximumNArgs(2)),
-		RunE:              o.run,
+		RunE:              o.runDiff,
 	}
 	fileFlag(c, &o.file)
 	releaseFlag(c, &o.release)
 	return c
 }
 
-func (o *confDiffOptions) run(c *cobra.Command, list []string) error {
+func (o *confReadOptions) runDiff(c *cobra.Command, list []string) error {
 	if o.file != "" {
 		list = append([]string{o.file}, list...)
 	}
@@ -65,7 +59,7 @@ func (o *confDiffOptions) run(c *cobra.Command, list []string) error {
 	return o.confDiff(c, list[0], list[1])
 }
 
-func (o *confDiffOptions) confDiff(c *cobra.Command, old, new string) error {
+func (o *confReadOptions) confDiff(c *cobra.Command, old, new string) error {
 	if old == stdin && new == stdin {
 		return usage(c, errors.New("only one of the files can be standard input"))
 	}

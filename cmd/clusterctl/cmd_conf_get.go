@@ -15,14 +15,8 @@ import (
 	"clusterctl/internal/text"
 )
 
-type confGetOptions struct {
-	ui            *console
-	runner        *taskRunner
-	file, release string
-}
-
 func confGetCmd(sh *shared) *cobra.Command {
-	o := &confGetOptions{ui: sh.ui, runner: sh.runner}
+	o := newConfReadOptions(sh)
 	c := &cobra.Command{
 		Use:   "get [PATH]",
 		Short: "Print values from corosync.conf",
@@ -40,14 +34,14 @@ Exits with 1 if the key is not set.`,
   clusterctl conf get 'nodelist.node[n2]' --file corosync.conf`,
 		Args:              args(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: completePath(sh.target, &o.file, new(string), 1),
-		RunE:              o.run,
+		RunE:              o.runGet,
 	}
 	fileFlag(c, &o.file)
 	releaseFlag(c, &o.release)
 	return c
 }
 
-func (o *confGetOptions) run(c *cobra.Command, list []string) error {
+func (o *confReadOptions) runGet(c *cobra.Command, list []string) error {
 	var path *corosyncconf.KeyPath
 	if len(list) > 0 {
 		p, err := corosyncconf.ParsePath(list[0])

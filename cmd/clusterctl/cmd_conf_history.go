@@ -14,13 +14,8 @@ import (
 	"clusterctl/internal/cli"
 )
 
-type confHistoryOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func confHistoryCmd(sh *shared) *cobra.Command {
-	o := &confHistoryOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:   "history",
 		Short: "List previous versions of corosync.conf",
@@ -33,11 +28,11 @@ record of that change is no longer available.`,
 		Example: `  # list the versions, with the author and time of each change
   clusterctl conf history`,
 		Args: args(cobra.NoArgs),
-		RunE: o.run,
+		RunE: o.runConfHistory,
 	}
 }
 
-func (o *confHistoryOptions) run(c *cobra.Command, _ []string) error {
+func (o *queryOptions) runConfHistory(c *cobra.Command, _ []string) error {
 	all, err := callCluster(c.Context(), o.runner, (*cluster.Client).History, nil)
 	if err != nil {
 		return err

@@ -16,14 +16,8 @@ import (
 	"clusterctl/internal/howto"
 )
 
-type confShowOptions struct {
-	ui            *console
-	runner        *taskRunner
-	file, release string
-}
-
 func confShowCmd(sh *shared) *cobra.Command {
-	o := &confShowOptions{ui: sh.ui, runner: sh.runner}
+	o := newConfReadOptions(sh)
 	c := &cobra.Command{
 		Use:   "show",
 		Short: "Show a summary of corosync.conf",
@@ -38,14 +32,14 @@ table of the config_version that each node has on disk and is running. With
   # show a local file
   clusterctl conf show --file /etc/corosync/corosync.conf`,
 		Args: args(cobra.NoArgs),
-		RunE: o.run,
+		RunE: o.runShow,
 	}
 	fileFlag(c, &o.file)
 	releaseFlag(c, &o.release)
 	return c
 }
 
-func (o *confShowOptions) run(c *cobra.Command, _ []string) error {
+func (o *confReadOptions) runShow(c *cobra.Command, _ []string) error {
 	if o.file == "" {
 		return o.confShowCluster(c.Context())
 	}

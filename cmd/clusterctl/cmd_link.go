@@ -263,24 +263,19 @@ func (o *linkOptions) linkChange(
 	})
 }
 
-type linkListOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func linkListCmd(sh *shared) *cobra.Command {
-	o := &linkListOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List links with their addresses, connectivity and latency",
 		Example: `  # show the connectivity between nodes on each link
   clusterctl link list`,
 		Args: args(cobra.NoArgs),
-		RunE: o.run,
+		RunE: o.runLinkList,
 	}
 }
 
-func (o *linkListOptions) run(c *cobra.Command, _ []string) error {
+func (o *queryOptions) runLinkList(c *cobra.Command, _ []string) error {
 	links, err := callCluster(c.Context(), o.runner, (*cluster.Client).Links, nil)
 	if err != nil {
 		return err

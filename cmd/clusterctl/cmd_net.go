@@ -144,13 +144,8 @@ func printNetFindings(ui *console, path, title string, found []network.Finding) 
 	return badNewsIf(errors > 0, err)
 }
 
-type netListOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func netListCmd(sh *shared) *cobra.Command {
-	o := &netListOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the network interfaces of all nodes",
@@ -162,11 +157,11 @@ The CONFIGURED column shows whether the interface is defined in
 		Example: `  # list the interfaces of all nodes
   clusterctl net list`,
 		Args: args(cobra.NoArgs),
-		RunE: o.run,
+		RunE: o.runNetList,
 	}
 }
 
-func (o *netListOptions) run(c *cobra.Command, _ []string) error {
+func (o *queryOptions) runNetList(c *cobra.Command, _ []string) error {
 	s, err := callCluster(c.Context(), o.runner, (*cluster.Client).Networks, nil)
 	if err != nil {
 		return err

@@ -34,23 +34,18 @@ connect to any node that was involved in the operation.`,
 	return withSubcommands(c, opListCmd(sh), opShowCmd(sh), opResumeCmd(sh), opUndoCmd(sh))
 }
 
-type opListOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func opListCmd(sh *shared) *cobra.Command {
-	o := &opListOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List unfinished operations",
 		Example: "  # list unfinished operations and the suggested next steps\n  clusterctl op list",
 		Args:    args(cobra.NoArgs),
-		RunE:    o.run,
+		RunE:    o.runOpList,
 	}
 }
 
-func (o *opListOptions) run(c *cobra.Command, _ []string) error {
+func (o *queryOptions) runOpList(c *cobra.Command, _ []string) error {
 	ops, err := callCluster(c.Context(), o.runner, (*cluster.Client).Operations, nil)
 	if err != nil {
 		return err
@@ -92,23 +87,18 @@ func operationID(args []string) (string, error) {
 	return strings.Join(args, ""), nil
 }
 
-type opShowOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func opShowCmd(sh *shared) *cobra.Command {
-	o := &opShowOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:     "show [ID]",
 		Short:   "Show the progress of an unfinished operation on each node",
 		Example: "  # show the operation, if there is only one\n  clusterctl op show",
 		Args:    args(cobra.MaximumNArgs(1)),
-		RunE:    o.run,
+		RunE:    o.runOpShow,
 	}
 }
 
-func (o *opShowOptions) run(c *cobra.Command, list []string) error {
+func (o *queryOptions) runOpShow(c *cobra.Command, list []string) error {
 	id, err := operationID(list)
 	if err != nil {
 		return err

@@ -30,24 +30,19 @@ func pveCmd(sh *shared) *cobra.Command {
 	return withSubcommands(c, withSubcommands(m, migrationShowCmd(sh), migrationSetCmd(sh)))
 }
 
-type migrationShowOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func migrationShowCmd(sh *shared) *cobra.Command {
-	o := &migrationShowOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:   "show",
 		Short: "Show the migration settings and each node's address",
 		Example: `  # show the settings and each node's address in the migration network
   clusterctl pve migration show`,
 		Args: args(cobra.NoArgs),
-		RunE: o.run,
+		RunE: o.runMigrationShow,
 	}
 }
 
-func (o *migrationShowOptions) run(c *cobra.Command, _ []string) error {
+func (o *queryOptions) runMigrationShow(c *cobra.Command, _ []string) error {
 	v, err := o.runner.readCluster(c.Context())
 	if err != nil {
 		return err

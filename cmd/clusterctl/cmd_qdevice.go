@@ -167,13 +167,8 @@ func (o *qdeviceRemoveOptions) run(c *cobra.Command, _ []string) error {
 	return o.ui.printf(text, theCluster(t.Plan.Cluster))
 }
 
-type qdeviceStatusOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func qdeviceStatusCmd(sh *shared) *cobra.Command {
-	o := &qdeviceStatusOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the status of the quorum device",
@@ -185,11 +180,11 @@ the cluster has no quorum device.`,
 		Example: `  # check that the device is voting, and how many nodes can fail
   clusterctl qdevice status`,
 		Args: args(cobra.NoArgs),
-		RunE: o.run,
+		RunE: o.runDeviceStatus,
 	}
 }
 
-func (o *qdeviceStatusOptions) run(c *cobra.Command, _ []string) error {
+func (o *queryOptions) runDeviceStatus(c *cobra.Command, _ []string) error {
 	s, err := callCluster(c.Context(), o.runner, (*cluster.Client).DeviceStatus, nil)
 	if err != nil {
 		return err

@@ -412,13 +412,8 @@ func (o *statusOptions) showMetrics(ctx context.Context) error {
 	return err
 }
 
-type nodesOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func nodesCmd(sh *shared) *cobra.Command {
-	o := &nodesOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	return &cobra.Command{
 		Use:   "nodes",
 		Short: "List the nodes with their ids, votes, state and addresses",
@@ -428,11 +423,11 @@ func nodesCmd(sh *shared) *cobra.Command {
   clusterctl nodes -o json | jq -r '.nodes[].name'`,
 		SuggestFor: []string{"list", "ls"},
 		Args:       args(cobra.NoArgs),
-		RunE:       o.run,
+		RunE:       o.runNodes,
 	}
 }
 
-func (o *nodesOptions) run(c *cobra.Command, _ []string) error {
+func (o *queryOptions) runNodes(c *cobra.Command, _ []string) error {
 	s, err := callCluster(c.Context(), o.runner, briefly((*cluster.Client).Status), nil)
 	if err != nil {
 		return err

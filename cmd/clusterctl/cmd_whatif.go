@@ -27,13 +27,8 @@ const failureForms = `  node NODE...      the nodes crash or hang at the same ti
   arbiter           the quorum device host fails
   split NODE,NODE   the nodes are cut off from the rest of the cluster`
 
-type whatifOptions struct {
-	ui     *console
-	runner *taskRunner
-}
-
 func whatifCmd(sh *shared) *cobra.Command {
-	o := &whatifOptions{ui: sh.ui, runner: sh.runner}
+	o := newQueryOptions(sh)
 	c := &cobra.Command{
 		Use:   "whatif [FAILURE]",
 		Short: "Predict which failures the cluster can survive",
@@ -64,12 +59,12 @@ Exits with 0 if the cluster would survive every failure that is not covered by
   clusterctl whatif split n1,n2`,
 		Args:              args(cobra.ArbitraryArgs),
 		ValidArgsFunction: sh.target.completeFailure,
-		RunE:              o.run,
+		RunE:              o.runWhatIf,
 	}
 	return sh.runner.withFenceTestFlag(c)
 }
 
-func (o *whatifOptions) run(c *cobra.Command, words []string) error {
+func (o *queryOptions) runWhatIf(c *cobra.Command, words []string) error {
 	spec := cluster.FailureSpec{Failure: words}
 	if err := spec.Check(); err != nil {
 		return usage(c, err)

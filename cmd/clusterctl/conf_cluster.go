@@ -87,7 +87,7 @@ func warnOfNodes(ui *console, confs []status.NodeConf) {
 }
 
 // confShowCluster shows the cluster's file, and which nodes have another one.
-func (o *confShowOptions) confShowCluster(ctx context.Context) error {
+func (o *confReadOptions) confShowCluster(ctx context.Context) error {
 	v, err := o.runner.readCluster(ctx)
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ type runningJSON struct {
 
 // confGetCluster prints what is set in the cluster's file. It warns of nodes that have another
 // value in their file, or run with another one.
-func (o *confGetOptions) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath) error {
+func (o *confReadOptions) confGetCluster(ctx context.Context, path *corosyncconf.KeyPath) error {
 	v, err := o.runner.readCluster(ctx)
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ type fileDiffJSON struct {
 }
 
 // confDiffCluster compares the nodes' files, and each file with the running corosync.
-func (o *confDiffOptions) confDiffCluster(ctx context.Context) error {
+func (o *confReadOptions) confDiffCluster(ctx context.Context) error {
 	v, err := o.runner.readCluster(ctx)
 	if err != nil {
 		return err

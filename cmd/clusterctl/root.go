@@ -57,6 +57,14 @@ func newShared(env Env) *shared {
 	return &shared{&env, inv, target, ui, prompt, conns, runner}
 }
 
+// queryOptions are the options of the commands that only read the cluster, and have no flags to keep.
+type queryOptions struct {
+	ui     *console
+	runner *taskRunner
+}
+
+func newQueryOptions(sh *shared) *queryOptions { return &queryOptions{ui: sh.ui, runner: sh.runner} }
+
 // Run carries out one command line and returns the exit code.
 func Run(ctx context.Context, env Env) int {
 	sh := newShared(env)
