@@ -111,12 +111,30 @@ func confCheck(ctx context.Context, ui *console, f *confFile, t corosyncconf.Tar
 	if err != nil {
 		return err
 	}
-	if ui.json() {
-		err = ui.printJSON(findingsDocument{Findings: findingsJSON(f.path, findings)})
-	} else {
-		err = printFindings(ui, f, t, findings)
+	var found []shownFinding
+	for _, finding := range findings {
+		found = append(found, shownFinding{Finding: finding, place: f.displayName(), steps: howto.Say(finding.Remedy)})
 	}
-	_, errors := countFindings(findings)
+	return reportFindings(ui, f.path, fmt.Sprintf("%s (corosync %s)", f.displayName(), t.Release), found)
+}
+
+// shownFinding is a finding of conf check or net check.
+type shownFinding struct {
+	corosyncconf.Finding
+	place string // the file or the node, as it is printed before the message
+	steps howto.Remedy
+	nodes []string // whose file it is, on a cluster
+}
+
+// reportFindings prints the findings in the file at path. If one is an error, it returns the error for exit code 3.
+func reportFindings(ui *console, path, title string, found []shownFinding) (err error) {
+	if ui.json() {
+		err = ui.printJSON(findingsDocument{Findings: findingsJSON(path, found)})
+	} else {
+		printFindings(ui, found)
+		err = printSummary(ui, title, found)
+	}
+	_, errors := countFindings(found)
 	return badNewsIf(errors > 0, err)
 }
 
@@ -133,10 +151,10 @@ type findingJSON struct {
 	Nodes     []string              `json:"nodes,omitempty"` // whose file it is, on the cluster
 }
 
-func findingsJSON(file string, findings []corosyncconf.Finding) []findingJSON {
-	out := make([]findingJSON, 0, len(findings))
-	for _, i := range findings {
-		out = append(out, findingJSON{i.Code, i.Severity, file, i.Line, i.Col, i.Message, i.Remedy, howto.Say(i.Remedy), i.RefusedBy, nil})
+func findingsJSON(file string, found []shownFinding) []findingJSON {
+	out := make([]findingJSON, 0, len(found))
+	for _, f := range found {
+		out = append(out, findingJSON{f.Code, f.Severity, file, f.Line, f.Col, f.Message, f.Remedy, f.steps, f.RefusedBy, f.nodes})
 	}
 	return out
 }
@@ -144,31 +162,20 @@ func findingsJSON(file string, findings []corosyncconf.Finding) []findingJSON {
 // maxFindings is how many findings are printed for people.
 const maxFindings = 100
 
-// printFindings prints findings, and under them how many there are.
-func printFindings(ui *console, f *confFile, t corosyncconf.Target, findings []corosyncconf.Finding) error {
-	printEachFinding(ui, findings, func(int) string { return f.displayName() })
-	return printSummary(ui, fmt.Sprintf("%s (corosync %s)", f.displayName(), t.Release), findings)
-}
-
-// printEachFinding prints the first findings. nameOf returns the name of the file in which each is.
-func printEachFinding(ui *console, findings []corosyncconf.Finding, nameOf func(i int) string) {
-	printFindingsWith(ui, findings, nameOf, func(i int) howto.Remedy { return howto.Say(findings[i].Remedy) })
-}
-
-// printFindingsWith is printEachFinding for findings whose remedies may have commands.
-func printFindingsWith(ui *console, findings []corosyncconf.Finding, nameOf func(i int) string, remedyOf func(i int) howto.Remedy) {
+// printFindings prints the first findings. A remedy is not repeated.
+func printFindings(ui *console, found []shownFinding) {
 	last := howto.None
-	for i, f := range findings[:min(len(findings), maxFindings)] {
-		printFinding(ui, nameOf(i), f)
-		if remedy := remedyOf(i); remedy != last {
-			fmt.Fprint(ui.Out, ui.Remedy(findingIndent, remedy))
-			last = remedy
+	for _, f := range found[:min(len(found), maxFindings)] {
+		printFinding(ui, f.place, f.Finding)
+		if f.steps != last {
+			fmt.Fprint(ui.Out, ui.Remedy(findingIndent, f.steps))
+			last = f.steps
 		}
 	}
 }
 
 // printSummary says how many findings there are, of which the first were printed.
-func printSummary(ui *console, name string, findings []corosyncconf.Finding) error {
+func printSummary(ui *console, name string, findings []shownFinding) error {
 	if more := len(findings) - maxFindings; more > 0 {
 		fmt.Fprintf(ui.Out, "and %d more\n", more)
 	}
@@ -199,7 +206,7 @@ func printFinding(ui *console, name string, f corosyncconf.Finding) {
 }
 
 // countFindings returns how many findings are more than hints.
-func countFindings(findings []corosyncconf.Finding) (warnings, errors int) {
+func countFindings(findings []shownFinding) (warnings, errors int) {
 	for _, f := range findings {
 		switch {
 		case f.IsHint():

@@ -111,37 +111,19 @@ func (o *netCheckOptions) netCheckFile(ctx context.Context) error {
 
 // printNetFindings prints what is wrong with the file path, or with those of the nodes.
 func printNetFindings(ui *console, path, title string, found []network.Finding) error {
-	findings := make([]corosyncconf.Finding, len(found))
-	remedyOf := func(i int) howto.Remedy { return ui.withFlags(found[i].HowTo()) }
-	for i, f := range found {
-		f.Remedy = remedyOf(i).String()
-		findings[i] = asConfFinding(f.Finding)
-	}
-	var err error
-	if ui.json() {
-		out := findingsJSON(path, findings)
-		for i, f := range found {
-			out[i].Steps = remedyOf(i)
-			if f.Node != "" {
-				out[i].Nodes = []string{f.Node}
-			}
+	var all []shownFinding
+	for _, f := range found {
+		shown := shownFinding{Finding: asConfFinding(f.Finding), place: displayName(path), steps: ui.withFlags(f.HowTo())}
+		shown.Remedy = shown.steps.String()
+		if f.Node != "" {
+			shown.place, shown.nodes = f.Node, []string{f.Node}
 		}
-		err = ui.printJSON(findingsDocument{Findings: out})
-	} else {
-		printFindingsWith(ui, findings, func(i int) string {
-			switch f := found[i]; {
-			case f.Node == "":
-				return displayName(path)
-			case f.Line == 0:
-				return f.Node
-			default:
-				return f.Node + ":" + path
-			}
-		}, remedyOf)
-		err = printSummary(ui, title, findings)
+		if f.Node != "" && f.Line != 0 {
+			shown.place += ":" + path
+		}
+		all = append(all, shown)
 	}
-	_, errors := countFindings(findings)
-	return badNewsIf(errors > 0, err)
+	return reportFindings(ui, path, title, all)
 }
 
 func netListCmd(sh *shared) *cobra.Command {

@@ -282,25 +282,19 @@ func (o *confCheckOptions) confCheckCluster(ctx context.Context) error {
 		given = &r
 	}
 	check, confs := status.CheckConfs(v, given), status.Confs(v)
-	found := check.Findings
-	findings := make([]corosyncconf.Finding, len(found))
-	for i, f := range found {
-		findings[i] = f.Finding
+	var findings []shownFinding
+	for _, f := range check.Findings {
+		place := node.ConfPath
+		if len(f.Nodes) < check.Checked {
+			place = strings.Join(f.Nodes, ",") + ":" + place
+		}
+		findings = append(findings, shownFinding{f.Finding, place, howto.Say(f.Remedy), f.Nodes})
 	}
 	missing := slices.ContainsFunc(confs, func(c status.NodeConf) bool { return c.Reached && c.File == nil })
 	if o.ui.json() {
-		out := findingsJSON(node.ConfPath, findings)
-		for i := range out {
-			out[i].Nodes = found[i].Nodes
-		}
-		err = o.ui.printJSON(confCheckDocument{Findings: out, Files: nodeFilesJSON(confs)})
+		err = o.ui.printJSON(confCheckDocument{Findings: findingsJSON(node.ConfPath, findings), Files: nodeFilesJSON(confs)})
 	} else {
-		printEachFinding(o.ui, findings, func(i int) string {
-			if f := found[i]; len(f.Nodes) < check.Checked {
-				return strings.Join(f.Nodes, ",") + ":" + node.ConfPath
-			}
-			return node.ConfPath
-		})
+		printFindings(o.ui, findings)
 		warnOfNodes(o.ui, confs)
 		err = printSummary(o.ui, fmt.Sprintf("%s on %s (corosync %s)",
 			node.ConfPath, problem.CountOf(check.Checked, "node"), strings.Join(check.Releases, ", ")), findings)
