@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
@@ -31,8 +32,6 @@ type addOptions struct {
 	spec      planner.AddSpec
 	links     []string
 	ifMissing bool
-	prepare   bool
-	skipCheck bool
 	pvecm     pvecmNodeOptions
 }
 
@@ -106,8 +105,7 @@ For compatibility, add behaves like join if you pass a pvecm option
 	f.BoolVar(&o.spec.Force, "force", false, forceJoinUsage)
 	f.BoolVar(&o.ifMissing, "if-missing", false, "succeed without changes if the nodes are already in the cluster as requested")
 	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
-	addPrepareFlag(f, &o.prepare)
-	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
+	o.runner.addArrivalFlags(f)
 	f.BoolVar(&o.spec.Wait, "wait", true, waitJoinUsage)
 	o.pvecm.addFlags(f)
 	return c
@@ -132,6 +130,12 @@ func (o *addOptions) runAdd(c *cobra.Command, args []string) error {
 		return err
 	}
 	return o.addNodes(c.Context(), conn, seeds)
+}
+
+// addArrivalFlags adds the flags of create, add and join for what precedes the plan.
+func (runner *taskRunner) addArrivalFlags(f *pflag.FlagSet) {
+	runner.addPrepareFlag(f)
+	f.BoolVar(&runner.skipsReachTest, "skip-check", false, "skip the connectivity test between the nodes")
 }
 
 // addGuestFlags adds the flags of create, add and join for the guests of Proxmox VE.
@@ -176,8 +180,6 @@ func (o *addOptions) addNodes(ctx context.Context, conn *connect.Connector, seed
 	p := o.ui.progress()
 	ask := o.prompt.joinQuestion(o.spec.KeepGuests, &o.spec.GuestIDs)
 	client := o.runner.client(conn, p, ask) // it shows warnings, asks, and stops a dry run before any change
-	client.PrepareFirst = o.prepare
-	client.SkipReachTest = o.skipCheck
 	t, err := client.Add(ctx, seeds, o.spec, o.ifMissing)
 	p.Close()
 	if err != nil {
@@ -262,8 +264,7 @@ As in pvecm add, --ringN_addr ADDR is an alias for --linkN ADDR.`,
 	f.BoolVar(&o.spec.Force, "force", false, forceJoinUsage)
 	f.BoolVar(&o.ifMissing, "if-missing", false, "succeed without changes if this machine is already in the cluster as requested")
 	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
-	addPrepareFlag(f, &o.prepare)
-	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
+	o.runner.addArrivalFlags(f)
 	f.BoolVar(&o.spec.Wait, "wait", true, waitJoinUsage)
 	return c
 }

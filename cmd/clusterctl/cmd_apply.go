@@ -23,14 +23,13 @@ import (
 )
 
 type applyOptions struct {
-	inv     *invocation
-	ui      *console
-	prompt  *prompter
-	target  *clusterTarget
-	conns   *connections
-	runner  *taskRunner
-	spec    cluster.ApplySpec
-	prepare bool
+	inv    *invocation
+	ui     *console
+	prompt *prompter
+	target *clusterTarget
+	conns  *connections
+	runner *taskRunner
+	spec   cluster.ApplySpec
 	restartFlags
 }
 
@@ -82,7 +81,7 @@ listed in the file.`,
 	f.BoolVar(&o.spec.CheckOnly, "check", false, "compare without making changes; exit with 3 if the cluster differs from the file")
 	f.BoolVar(&o.spec.Prune, "prune", false, "remove nodes and links that are not in the file")
 	addRestartFlags(c, &o.restartFlags)
-	addPrepareFlag(f, &o.prepare)
+	o.runner.addPrepareFlag(f)
 	return c
 }
 
@@ -143,7 +142,6 @@ func (o *applyOptions) applyOver(ctx context.Context, conn *connect.Connector, s
 		}
 	}
 	client := o.runner.client(conn, p, nil)
-	client.PrepareFirst = o.prepare
 	client.Reached = func(name, address string) {
 		o.target.noteAddress(name, address)
 		if !o.target.isNamed() && len(o.spec.File.Nodes) > 0 { // remedies name the first member that answers

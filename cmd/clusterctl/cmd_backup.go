@@ -181,8 +181,8 @@ type restoreOptions struct {
 	conns  *connections
 	runner *taskRunner
 
-	keys          []string
-	prepare, list bool
+	keys []string
+	list bool
 }
 
 func restoreCmd(sh *shared) *cobra.Command {
@@ -219,7 +219,7 @@ To restore only a previous corosync.conf, use clusterctl conf restore.`,
 	}
 	c.Flags().StringArrayVar(&o.keys, "key", nil, "private key `FILE` for decrypting the backup, in SSH or age format (can be repeated)")
 	c.Flags().BoolVar(&o.list, "list", false, "list the contents of the backup without restoring it")
-	addPrepareFlag(c.Flags(), &o.prepare)
+	o.runner.addPrepareFlag(c.Flags())
 	return c
 }
 
@@ -235,7 +235,7 @@ func (o *restoreOptions) run(c *cobra.Command, list []string) error {
 			howto.Join(howto.Step("Omit --host and --cluster"),
 				howto.Or("To restore only a previous corosync.conf, use conf restore instead")),
 		}
-	case o.list && (len(specs) > 0 || o.prepare):
+	case o.list && (len(specs) > 0 || o.runner.prepares):
 		return usageText("--list cannot be used with node arguments or --prepare")
 	case !o.list && o.prompt.canAsk("restore") != nil:
 		return o.prompt.canAsk("restore")
@@ -247,29 +247,20 @@ func (o *restoreOptions) run(c *cobra.Command, list []string) error {
 	if o.list {
 		return printBackup(o.ui, saved)
 	}
-	ctx, cancel := o.runner.commandContext(ctx)
-	defer cancel()
-	conn, err := o.conns.connector(ctx)
-	if err != nil {
-		return err
-	}
-	p := o.ui.progress()
-	client := o.runner.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
+	spec := cluster.RestoreSpec{Archive: archive, Nodes: specs}
+	t, err := callMachines(ctx, o.runner, (*cluster.Client).Restore, spec, func(ctx context.Context, t *cluster.Task) error {
 		question := fmt.Sprintf("Restore %s on %s from the backup taken at %s?", theCluster(saved.Cluster),
 			problem.NamesOrCount(t.Plan.NodeNames()), saved.Created.Format(time.RFC3339))
-		if err := o.conns.checkKnownNodesGone(ctx, conn, saved.Cluster, t); err != nil {
+		if err := o.conns.checkKnownNodesGone(ctx, o.runner.conn, saved.Cluster, t); err != nil {
 			return err
 		}
 		return o.prompt.askToContinue(ctx, question)
 	})
-	client.PrepareFirst = o.prepare
-	t, err := client.Restore(ctx, cluster.RestoreSpec{Archive: archive, Nodes: specs})
-	p.Close()
 	if err != nil || !t.Done {
 		return err
 	}
 	_ = o.target.contacts().Keep(saved.Cluster) // this account may not know the old cluster
-	o.ui.printProblems(o.conns.addressBook(conn).NoteCreated(saved.Cluster, t.Plan.Nodes))
+	o.ui.printProblems(o.conns.addressBook(o.runner.conn).NoteCreated(saved.Cluster, t.Plan.Nodes))
 	o.target.cluster = saved.Cluster // for the commands in what is left to do
 	left := append(problem.Problems{}, t.Plan.Notes.WithCommands(o.ui.complete)...)
 	left = slices.DeleteFunc(left, func(p problem.Problem) bool { return p.Code != problem.CodeAfterRestore })

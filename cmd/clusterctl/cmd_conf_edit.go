@@ -151,10 +151,8 @@ func (o *confEditOptions) runEditor(ctx context.Context, d *editfile.Draft) erro
 	if !o.ui.OutTTY {
 		stdout = o.env.Err // results only go to stdout
 	}
-	if o.env.Editing != nil {
-		o.env.Editing.Store(true)
-		defer o.env.Editing.Store(false)
-	}
+	o.env.Activity.editing.Store(true)
+	defer o.env.Activity.editing.Store(false)
 	err := editfile.RunEditor(editor, d.Path, o.env.In, stdout, o.env.Err)
 	if f, readErr := readConf(context.WithoutCancel(ctx), o.ui.In, d.Path); readErr == nil {
 		d.Text = f.Bytes() // the text is kept even if an error follows

@@ -34,8 +34,7 @@ type createOptions struct {
 	link, ring, bindnet [view.MaxLink + 1]string
 	nodeid, votes       string
 
-	tokenCoefficient   int
-	prepare, skipCheck bool
+	tokenCoefficient int
 }
 
 func createCmd(sh *shared) *cobra.Command {
@@ -107,8 +106,7 @@ and --votes N.`,
 		"replace an existing corosync.conf and authkey (they are renamed to .bak), unless the node is an active cluster member")
 	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "succeed without changes if the cluster already exists as requested")
 	addGuestFlags(c, &o.spec.KeepGuests, &o.spec.GuestIDs)
-	addPrepareFlag(f, &o.prepare)
-	f.BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test between the nodes")
+	o.runner.addArrivalFlags(f)
 	o.addPvecmFlags(c)
 
 	completeValues(c, "transport", "knet", "udpu", "udp")
@@ -247,39 +245,27 @@ func (o *createOptions) hasPvecmOptions() bool {
 
 func (o *createOptions) createCluster(ctx context.Context) error {
 	spec := o.spec
-	ctx, cancel := o.runner.commandContext(ctx)
-	defer cancel()
-	conn, err := o.conns.connector(ctx)
-	if err != nil {
-		return err
-	}
-
-	p := o.ui.progress()
 	ask := o.prompt.joinQuestion(spec.KeepGuests, &spec.GuestIDs)
-	client := o.runner.client(conn, p, func(ctx context.Context, t *cluster.Task) error {
-		if err := o.conns.checkNewName(ctx, conn, spec.Name, t); err != nil {
+	t, err := callMachines(ctx, o.runner, (*cluster.Client).Create, spec, func(ctx context.Context, t *cluster.Task) error {
+		if err := o.conns.checkNewName(ctx, o.runner.conn, spec.Name, t); err != nil {
 			return err
 		}
 		return ask(ctx, t)
 	})
-	client.PrepareFirst = o.prepare
-	client.SkipReachTest = o.skipCheck
-	t, err := client.Create(ctx, spec)
-	p.Close()
 	if err != nil {
-		return o.target.withHostnameRemedies(err, conn, spec.Nodes, nil)
+		return o.target.withHostnameRemedies(err, o.runner.conn, spec.Nodes, nil)
 	}
 
 	names := machine.NodeNames(spec.Nodes)
 	if t.Plan == nil { // the cluster existed already
-		return printCreated(o.ui, spec.Name, names, false, nil)
+		return printCreated(o.ui, spec.Name, names, nil)
 	}
 	if !t.Done { // a dry run
 		return nil
 	}
 
-	o.ui.printProblems(o.conns.addressBook(conn).NoteCreated(spec.Name, t.Plan.Nodes))
-	if err := printCreated(o.ui, spec.Name, names, true, t.Plan); err != nil {
+	o.ui.printProblems(o.conns.addressBook(o.runner.conn).NoteCreated(spec.Name, t.Plan.Nodes))
+	if err := printCreated(o.ui, spec.Name, names, t.Plan); err != nil {
 		return err
 	}
 	if !spec.Pacemaker || o.ui.json() {
@@ -290,11 +276,11 @@ func (o *createOptions) createCluster(ctx context.Context) error {
 }
 
 // printCreated prints that the cluster exists. plan is nil if it existed before.
-func printCreated(ui *console, name string, nodes []string, changed bool, plan *node.Plan) error {
+func printCreated(ui *console, name string, nodes []string, plan *node.Plan) error {
 	if ui.json() {
-		return ui.printJSON(nodesChangeDocument{Cluster: name, Nodes: nodes, Changed: changed})
+		return ui.printJSON(nodesChangeDocument{Cluster: name, Nodes: nodes, Changed: plan != nil})
 	}
-	if !changed {
+	if plan == nil {
 		return ui.printf("nothing to do: cluster %s already exists as requested\n", name)
 	}
 

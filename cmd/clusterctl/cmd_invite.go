@@ -24,10 +24,10 @@ import (
 )
 
 type inviteOptions struct {
-	ui                    *console
-	runner                *taskRunner
-	lasts                 time.Duration
-	list, revoke, prepare bool
+	ui           *console
+	runner       *taskRunner
+	lasts        time.Duration
+	list, revoke bool
 }
 
 func inviteCmd(sh *shared) *cobra.Command {
@@ -70,7 +70,7 @@ removed when the machine has joined or the invitation expires.`,
 	f := c.Flags()
 	f.SortFlags = false
 	f.DurationVar(&o.lasts, "for", time.Hour, "`DURATION` for which the invitation is valid")
-	addPrepareFlag(f, &o.prepare)
+	o.runner.addPrepareFlag(f)
 	f.BoolVar(&o.list, "list", false, "list active invitations")
 	f.BoolVar(&o.revoke, "revoke", false, "revoke all invitations, or only those for NODE")
 	return c
@@ -95,7 +95,7 @@ func (o *inviteOptions) run(c *cobra.Command, nodes []string) error {
 		return usageText("%s: ssh= cannot be used with invite, because the new machine initiates the connection", node)
 	}
 	return o.inviteMachine(c.Context(), invite.Invitation{
-		Node: node, Expires: time.Now().Add(o.lasts).Truncate(time.Second), Prepare: o.prepare,
+		Node: node, Expires: time.Now().Add(o.lasts).Truncate(time.Second), Prepare: o.runner.prepares,
 	})
 }
 

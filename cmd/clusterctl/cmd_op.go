@@ -177,7 +177,6 @@ type opEndOptions struct {
 	conns  *connections
 	runner *taskRunner
 	hooks  hookFlags
-	force  bool
 }
 
 func newOpEndOptions(sh *shared) *opEndOptions {
@@ -209,10 +208,7 @@ func (o *opEndOptions) run(c *cobra.Command, list []string) error {
 	if verb == "undo" {
 		call = (*cluster.Client).Undo
 	}
-	t, err := callCluster(ctx, o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
-		c.Overwrite = o.force
-		return withHooks(o.runner, &o.hooks, withRequest(call, id))(c, ctx, seeds)
-	}, o.askToEnd)
+	t, err := callCluster(ctx, o.runner, withHooks(o.runner, &o.hooks, withRequest(call, id)), o.askToEnd)
 	if err != nil {
 		return err
 	}
@@ -266,7 +262,7 @@ func (o *opEndOptions) withForceFlag(c *cobra.Command) *cobra.Command {
 If someone else has edited the affected files since the interruption, those
 edits are preserved. If they cannot be preserved, the command shows the
 differences and makes no changes. Use --force to overwrite such edits.`
-	c.Flags().BoolVar(&o.force, "force", false, "overwrite conflicting edits made by others, keeping a copy of each file")
+	c.Flags().BoolVar(&o.runner.overwrites, "force", false, "overwrite conflicting edits made by others, keeping a copy of each file")
 	return c
 }
 

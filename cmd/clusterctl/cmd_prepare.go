@@ -12,13 +12,12 @@ import (
 type prepareOptions struct {
 	ui     *console
 	target *clusterTarget
-	conns  *connections
 	runner *taskRunner
 	links  []string
 }
 
 func prepareCmd(sh *shared) *cobra.Command {
-	o := &prepareOptions{ui: sh.ui, target: sh.target, conns: sh.conns, runner: sh.runner}
+	o := &prepareOptions{ui: sh.ui, target: sh.target, runner: sh.runner}
 	c := &cobra.Command{
 		Use:   "prepare NODE...",
 		Short: "Install corosync and open its firewall ports",
@@ -61,15 +60,7 @@ func (o *prepareOptions) run(c *cobra.Command, args []string) error {
 		return ps
 	}
 
-	ctx, cancel := o.runner.commandContext(c.Context())
-	defer cancel()
-	conn, err := o.conns.connector(ctx)
-	if err != nil {
-		return err
-	}
-	p := o.ui.progress()
-	t, err := o.runner.client(conn, p, nil).Prepare(ctx, s)
-	p.Close()
+	t, err := callMachines(c.Context(), o.runner, (*cluster.Client).Prepare, s, nil)
 	if err != nil || o.runner.dryRun {
 		return err
 	}
@@ -85,6 +76,6 @@ func (o *prepareOptions) run(c *cobra.Command, args []string) error {
 }
 
 // addPrepareFlag adds the flag by which a command prepares the machines first.
-func addPrepareFlag(f *pflag.FlagSet, prepare *bool) {
-	f.BoolVar(prepare, "prepare", false, "install missing packages and open firewall ports first (see clusterctl prepare)")
+func (runner *taskRunner) addPrepareFlag(f *pflag.FlagSet) {
+	f.BoolVar(&runner.prepares, "prepare", false, "install missing packages and open firewall ports first (see clusterctl prepare)")
 }

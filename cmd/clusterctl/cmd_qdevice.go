@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -34,10 +33,9 @@ The arbiter runs corosync-qnetd and can serve multiple clusters.`,
 }
 
 type qdeviceAddOptions struct {
-	ui      *console
-	runner  *taskRunner
-	spec    planner.DeviceSpec
-	prepare bool
+	ui     *console
+	runner *taskRunner
+	spec   planner.DeviceSpec
 }
 
 func qdeviceAddCmd(sh *shared) *cobra.Command {
@@ -80,7 +78,7 @@ tolerance, and reduces it while the arbiter is down.`,
 		"voting `ALGORITHM`: ffsplit (fifty-fifty split) or lms (last man standing)")
 	f.StringVar(&o.spec.TLS, "tls", "required", "TLS `MODE`: required, on (if the arbiter supports it) or off")
 	f.BoolVar(&o.spec.IfMissing, "if-missing", false, "succeed if this device is already configured, and issue any missing certificates")
-	addPrepareFlag(f, &o.prepare)
+	o.runner.addPrepareFlag(f)
 	f.BoolVar(&o.spec.Force, "force", false, "allow ffsplit with an odd number of nodes, even though it does not improve fault tolerance")
 	completeValues(c, "algorithm", "ffsplit", "lms")
 	completeValues(c, "tls", "required", "on", "off")
@@ -98,10 +96,7 @@ func (o *qdeviceAddOptions) run(c *cobra.Command, list []string) error {
 		return err
 	}
 
-	t, err := callCluster(c.Context(), o.runner, func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
-		c.PrepareFirst = o.prepare
-		return c.AddDevice(ctx, seeds, o.spec)
-	}, nil)
+	t, err := callCluster(c.Context(), o.runner, withRequest((*cluster.Client).AddDevice, o.spec), nil)
 	if err != nil || o.runner.dryRun {
 		return err
 	}
@@ -117,13 +112,12 @@ func (o *qdeviceAddOptions) run(c *cobra.Command, list []string) error {
 
 type qdeviceRemoveOptions struct {
 	ui       *console
-	prompt   *prompter
 	runner   *taskRunner
 	hostGone bool
 }
 
 func qdeviceRemoveCmd(sh *shared) *cobra.Command {
-	o := &qdeviceRemoveOptions{ui: sh.ui, prompt: sh.prompt, runner: sh.runner}
+	o := &qdeviceRemoveOptions{ui: sh.ui, runner: sh.runner}
 	c := &cobra.Command{
 		Use:     "remove",
 		Aliases: []string{"rm"},

@@ -27,8 +27,8 @@ type serviceOptions struct {
 	prompt *prompter
 	runner *taskRunner
 
-	spec                planner.ServiceSpec
-	skipCheck, powerOff bool
+	spec     planner.ServiceSpec
+	powerOff bool
 }
 
 func newServiceOptions(sh *shared) *serviceOptions {
@@ -64,17 +64,13 @@ vote back.`,
 	}
 	c.Flags().BoolVar(&o.spec.All, "all", false, "start all nodes in the cluster, except parked ones")
 	c.Flags().BoolVar(&o.spec.Wait, "wait", true, "wait until Pacemaker has joined the cluster and is idle; --wait=false returns earlier")
-	c.Flags().BoolVar(&o.skipCheck, "skip-check", false, "skip the connectivity test for a parked node")
+	c.Flags().BoolVar(&o.runner.skipsReachTest, "skip-check", false, "skip the connectivity test for a parked node")
 	return c
 }
 
 func (o *serviceOptions) runStart(c *cobra.Command, args []string) error {
 	o.spec.Nodes = args
-	start := func(client *cluster.Client, ctx context.Context, seeds []node.PlanNode, spec planner.ServiceSpec) (*cluster.Task, error) {
-		client.SkipReachTest = o.skipCheck
-		return client.Start(ctx, seeds, spec)
-	}
-	return o.changeServices(c, start)
+	return o.changeServices(c, (*cluster.Client).Start)
 }
 
 func stopCmd(sh *shared) *cobra.Command {
@@ -184,9 +180,7 @@ func (o *serviceOptions) powerOffNodes(ctx context.Context) error {
 	call := func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (*cluster.Task, error) {
 		if o.spec.Within > 0 {
 			c.Changing = nil // Ctrl-C undoes nothing, so it must not say so
-			if o.env.PoweringOff != nil {
-				o.env.PoweringOff.Store(true)
-			}
+			o.env.Activity.poweringOff.Store(true)
 		}
 		return c.PowerOff(ctx, seeds, o.spec)
 	}

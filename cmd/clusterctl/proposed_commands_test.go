@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -200,7 +199,7 @@ func TestCreateProposesHowToReachTheNewCluster(t *testing.T) {
 	out := tempFile(t)
 	sh := testShared(Env{Out: out})
 	sh.target.ssh = ssh.Options{Jump: "gate", Sudo: true}
-	if err := printCreated(sh.ui, "my prod", []string{"n1"}, true, &node.Plan{}); err != nil {
+	if err := printCreated(sh.ui, "my prod", []string{"n1"}, &node.Plan{}); err != nil {
 		t.Fatal(err)
 	}
 	want := "  -> To start the cluster, run:\n       clusterctl -c 'my prod' -J gate --sudo start --all\n"
@@ -210,8 +209,8 @@ func TestCreateProposesHowToReachTheNewCluster(t *testing.T) {
 }
 
 func TestWhatIsOpenIsListedOnTheSameCluster(t *testing.T) {
-	var changing atomic.Pointer[howto.Command]
-	sh := testShared(Env{Changing: &changing})
+	sh := testShared(Env{})
+	changing := &sh.env.Activity.changing
 	sh.target.host = "prod1"
 	during := ""
 	if err := sh.runner.runChange(func() error { during = changing.Load().String(); return nil }); err != nil {

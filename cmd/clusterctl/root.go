@@ -1,19 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
-	"clusterctl/internal/howto"
 )
 
 // Env is what a run of clusterctl gets from its surroundings.
@@ -23,13 +22,9 @@ type Env struct {
 	In        *os.File
 	Out, Err  io.Writer
 	LookupEnv func(string) (string, bool)
-	OwnConf   string                         // this machine's corosync.conf; "": this machine is not read
-	PVEDir    string                         // where this machine has the files of Proxmox VE; "": it has none
-	Changing  *atomic.Pointer[howto.Command] // while an operation is under way: the command that lists it
-	Editing   *atomic.Bool                   // set while an editor runs, since Ctrl-C is then for the editor
-	Pausing   *atomic.Bool                   // set if Ctrl-C pauses the operation, and does not undo it
-
-	PoweringOff *atomic.Bool // set by a power-off with a deadline, which SIGTERM must not cut short
+	OwnConf   string    // this machine's corosync.conf; "": this machine is not read
+	PVEDir    string    // where this machine has the files of Proxmox VE; "": it has none
+	Activity  *activity // for the handler of signals; may be nil
 
 	Connect func(context.Context, node.PlanNode) (node.Node, error) // reaches the nodes in place of SSH; may be nil
 }
@@ -47,6 +42,7 @@ type shared struct {
 }
 
 func newShared(env Env) *shared {
+	env.Activity = cmp.Or(env.Activity, new(activity))
 	inv := &invocation{installedAs: env.Name, typed: env.Args}
 	target := &clusterTarget{env: &env, inv: inv}
 	streams := cli.NewStreams(env.In, env.Out, env.Err, env.LookupEnv, "never") // until --color is known

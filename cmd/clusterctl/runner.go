@@ -33,9 +33,12 @@ type taskRunner struct {
 	dryRun               bool
 	timeout, lockTimeout time.Duration
 	accept               []string // the words of --accept
-	skipsFenceTest       bool
 
-	conn     *connect.Connector // that of the last callCluster, for the address book
+	// These are set by flags that only some commands have.
+	skipsFenceTest, skipsReachTest bool
+	prepares, overwrites           bool
+
+	conn     *connect.Connector // that of the last call, for the address book
 	deadline time.Time          // when --timeout expires; zero until it starts to count
 	hooks    hookFlags          // what op resume must be given again if the run pauses
 	undone   problem.Problems   // the parts of the job that the command has left undone
@@ -77,6 +80,21 @@ func callCluster[R any](ctx context.Context, runner *taskRunner, call clientCall
 	return call(runner.client(conn, p, ask), ctx, seeds)
 }
 
+// callMachines is callCluster for a request that names its machines itself, such as that of create.
+func callMachines[S, R any](
+	ctx context.Context, runner *taskRunner, call func(*cluster.Client, context.Context, S) (R, error), request S, ask askFunc,
+) (result R, err error) {
+	ctx, cancel := runner.commandContext(ctx)
+	defer cancel()
+	if runner.conn, err = runner.conns.connector(ctx); err != nil {
+		return result, err
+	}
+
+	p := runner.ui.progress()
+	defer p.Close()
+	return call(runner.client(runner.conn, p, ask), ctx, request)
+}
+
 // briefly returns a call that closes each connection as soon as the node has been read.
 func briefly[R any](call clientCall[R]) clientCall[R] {
 	return func(c *cluster.Client, ctx context.Context, seeds []node.PlanNode) (R, error) {
@@ -99,6 +117,9 @@ func (runner *taskRunner) client(conn *connect.Connector, p *cli.Progress, ask a
 	return &cluster.Client{
 		Accept:        runner.accept,
 		SkipFenceTest: runner.skipsFenceTest,
+		SkipReachTest: runner.skipsReachTest,
+		PrepareFirst:  runner.prepares,
+		Overwrite:     runner.overwrites,
 		LockTimeout:   runner.lockTimeout,
 		Complete:      runner.ui.complete,
 		Connector:     conn,
@@ -153,11 +174,9 @@ func (runner *taskRunner) runChange(f func() error) error {
 	unread := make(chan os.Signal, 1)
 	signal.Notify(unread, syscall.SIGPIPE)
 	defer signal.Stop(unread)
-	if runner.env.Changing != nil {
-		list := runner.ui.completed(howto.Tool("op", "list"))
-		runner.env.Changing.Store(&list)
-		defer runner.env.Changing.Store(nil)
-	}
+	list := runner.ui.completed(howto.Tool("op", "list"))
+	runner.env.Activity.changing.Store(&list)
+	defer runner.env.Activity.changing.Store(nil)
 	return f()
 }
 

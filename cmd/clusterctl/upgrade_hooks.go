@@ -87,8 +87,8 @@ func withHooks(runner *taskRunner, h *hookFlags, call clientCall[*cluster.Task])
 				}
 			}
 			isApproved, err := approve(ctx, t)
-			if isApproved && runner.env.Pausing != nil {
-				runner.env.Pausing.Store(t.Plan.Pauses && !t.Undoes)
+			if isApproved {
+				runner.env.Activity.pausing.Store(t.Plan.Pauses && !t.Undoes)
 			}
 			return isApproved, err
 		}
