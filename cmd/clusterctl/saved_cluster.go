@@ -27,7 +27,8 @@ func (conns *connections) savedSeeds(ctx context.Context, name string) (*connect
 		return nil, nil, unknownCluster(contacts, name)
 	}
 	if err != nil {
-		return nil, nil, problem.Refusal(problem.CodeNoCluster, "", howto.Step("Fix the file, or use -H to specify any node in the cluster"), "%v", err)
+		remedy := howto.Step("Fix the file, or use -H to specify any node in the cluster")
+		return nil, nil, problem.Refusal(problem.CodeNoCluster, "", remedy, "%v", err)
 	}
 
 	conns.target.useSavedSudo(name)

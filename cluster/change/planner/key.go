@@ -2,7 +2,6 @@ package planner
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -228,7 +227,7 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 		return nil, nil
 	}
 	if totem.KeyFile != node.KeyPath {
-		return nil, problem.Refusal(problem.CodeKeyElsewhere, "", howto.Say(fmt.Sprintf("Move the authkey to %s on every node first.", node.KeyPath)),
+		return nil, problem.Refusal(problem.CodeKeyElsewhere, "", howto.Step("Move the authkey to "+node.KeyPath+" on every node first"),
 			"totem.keyfile points to a non-default location (%s)", totem.KeyFile)
 	}
 

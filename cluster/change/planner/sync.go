@@ -578,7 +578,8 @@ func checkMembersShareKey(v *view.View) error {
 		return nil
 	}
 
-	return problem.Refusal(problem.CodeKeyDrift, "", advice.HowToSyncKey(v), "cannot determine which authkey is correct: the members have different keys")
+	return problem.Refusal(problem.CodeKeyDrift, "", advice.HowToSyncKey(v),
+		"cannot determine which authkey is correct: the members have different keys")
 }
 
 // checkKeyOfOutsider refuses to spread the key of a node outside the main partition, if the members
