@@ -15,7 +15,7 @@ import (
 )
 
 // The documents that -o json prints. Fields are only ever added: testdata/released-json.txt has those
-// of the releases. Status, Fitness and DeviceStatus of package cluster are documents too, and so is confJSON.
+// of the releases. Some results of lower packages, such as status.Status, are documents too, and so is confJSON.
 
 // schemaVersion is the field "schema" of a document. It is always 1.
 type schemaVersion struct{}

@@ -30,7 +30,7 @@ settings:
 
 const linkFlagUsage = "network for a link, as `[N=]CIDR` or an interface name; repeat for additional links"
 
-// parseNodes reads NODE arguments as cluster.ParseNodes does. It also recognizes names that are
+// parseNodes reads NODE arguments as machine.ParseNodes does. It also recognizes names that are
 // separated by commas, and says how to write them.
 func parseNodes(list []string) ([]machine.NodeSpec, problem.Problems) {
 	for _, arg := range list {

@@ -364,8 +364,8 @@ func (r Remedy) AsPrinted() Remedy {
 	return Of(items...)
 }
 
-// list is an immutable list that == compares by its elements. Released structs that hold a remedy are comparable, and a
-// slice would end that.
+// list is an immutable list that == compares by its elements. Remedies, and the problems that hold them, are compared
+// with == and serve as map keys, and a slice would end that.
 type list[T comparable] struct {
 	head any // a cell[T], or nil
 }

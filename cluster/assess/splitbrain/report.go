@@ -1,5 +1,5 @@
 // Package splitbrain keeps quorum in one partition. It reports a split brain that exists (report.go), works out whether
-// starting nodes could cause one (votes.go), and checks every plan for that before the admin sees it (plans.go).
+// starting nodes could cause one (starts.go), and checks every plan for that before the admin sees it (plans.go).
 package splitbrain
 
 import (

@@ -22,8 +22,7 @@ func acceptWords(risks []risk.Risk) []string {
 		}
 		words = append(words, problem.AcceptWord(r.AcceptCode(), r.Subject))
 	}
-	slices.Sort(words)
-	return orEmpty(slices.Compact(words))
+	return orEmpty(lists.SortedSet(words))
 }
 
 // areCovered reports whether there are risks, and the admin has accepted each.
