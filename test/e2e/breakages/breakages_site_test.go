@@ -85,10 +85,10 @@ func (c *drawnCase) String() string {
 	return fmt.Sprintf("%s; victim %s of %v; restart %v; %+v", c.breakage.name, c.victim, c.victims, c.restarted, c.drawnCluster)
 }
 
-// names returns the nodes with which the cluster is built.
-func (c *drawnCase) names() []string { return c.Site.Names()[:c.size] }
+// founders returns the nodes with which the cluster is built.
+func (c *drawnCase) founders() []string { return c.Names()[:c.size] }
 
-func (c *drawnCase) others() []string { return lists.Without(c.names(), []string{c.victim}) }
+func (c *drawnCase) others() []string { return lists.Without(c.founders(), []string{c.victim}) }
 
 // build boots the nodes, and makes a cluster that serves its client.
 func (c *drawnCase) build(t *testing.T) {
@@ -112,7 +112,7 @@ func (c *drawnCase) build(t *testing.T) {
 		o.Links++
 	}
 	c.Site = site.New(t, o)
-	for _, name := range append(c.Site.Names(), "q1") {
+	for _, name := range append(c.Names(), "q1") {
 		c.On(name, `for unit in firewalld pcsd pcsd-ruby; do ! systemctl -q is-enabled $unit || systemctl -q disable --now $unit; done
 systemctl -q disable pacemaker && systemctl kill -s KILL pacemaker && systemctl stop pacemaker; rm -f /var/lib/pacemaker/cib/*`)
 	}
@@ -121,7 +121,7 @@ systemctl -q disable pacemaker && systemctl kill -s KILL pacemaker && systemctl 
 		c.On("q1", "id coroqnetd || { useradd --system --user-group coroqnetd && chown -R coroqnetd: /etc/corosync/qnetd; }")
 	}
 
-	create := append([]string{"create", "prod", "--link", c.Net(0).String(), "--token", "3000", "--yes"}, c.names()...)
+	create := append([]string{"create", "prod", "--link", c.Net(0).String(), "--token", "3000", "--yes"}, c.founders()...)
 	if c.usesUDPU {
 		create = append(create, "--transport", "udpu", "--crypto-cipher", "none")
 	}
@@ -152,7 +152,7 @@ func (c *drawnCase) startWorkload() {
 		_, cib, err := site.PrepareShop(c.T.Context(), c.Lab)
 		c.Try(err)
 		cib = lab.ListInCIB(c.Nodes()[:c.size], strings.Replace(cib, `node="n3"`, `node="n1"`, 1))
-		members := c.Only(c.names()...)
+		members := c.Only(c.founders()...)
 		members.OnEach("cd /var/lib/pacemaker/cib && echo '" + cib + "' >cib.xml && chown hacluster:haclient cib.xml; systemctl -q enable --now pacemaker")
 	}
 }
@@ -185,14 +185,14 @@ func (c *drawnCase) isServed() bool {
 	case pveWorkload:
 		return c.succeeds(c.victim, "kill -0 $(cat /run/qemu-server/100.pid)")
 	case pacemakerWorkload:
-		return site.BMCSite{Site: c.Site}.ServesShop(c.Site.Names()...)
+		return site.BMCSite{Site: c.Site}.ServesShop(c.Names()...)
 	}
-	return slices.ContainsFunc(c.names(), func(name string) bool { return c.succeeds(name, "corosync-quorumtool -s | grep 'Quorate: *Yes'") })
+	return slices.ContainsFunc(c.founders(), func(name string) bool { return c.succeeds(name, "corosync-quorumtool -s | grep 'Quorate: *Yes'") })
 }
 
 // IsWhole reports whether the client is served, and every node has all votes and delivers the messages of the others.
 func (c *drawnCase) isWhole() bool {
-	listed, hasDevice := c.Site.Names(), c.hasDevice
+	listed, hasDevice := c.Names(), c.hasDevice
 	if c.breakage.isProcedure {
 		loaded := c.loadedSettings()
 		listed = lists.Filter(listed, func(name string) bool { return strings.Contains(loaded, "= "+name+"\n") })
@@ -218,7 +218,7 @@ func (c *drawnCase) loadedSettings() string {
 	ctx, cancel := context.WithTimeout(c.T.Context(), 10*time.Second)
 	defer cancel()
 	var all strings.Builder
-	for _, name := range c.names() {
+	for _, name := range c.founders() {
 		settings, _ := c.Node(name).Run(ctx, "corosync-cmapctl nodelist quorum.device") // it may be stopped or fenced
 		all.WriteString(settings)
 	}

@@ -53,7 +53,7 @@ func pcsProcedures() []breakage {
 	}
 	addLink := func(c *drawnCase) {
 		var addresses []string
-		for _, name := range c.names() {
+		for _, name := range c.founders() {
 			addresses = append(addresses, name+"="+c.Node(name).Addr(1).String())
 		}
 		onOther("pcs cluster link add " + strings.Join(addresses, " ") + " --skip-offline")(c)
@@ -87,7 +87,7 @@ func pcsProcedures() []breakage {
 
 // startPcsd lets pcs reach all nodes, and the arbiter of a pair.
 func startPcsd(c *drawnCase) {
-	hosts := c.names()
+	hosts := c.founders()
 	if c.size == 2 {
 		hosts = append(slices.Clone(hosts), "q1")
 	}
@@ -122,7 +122,7 @@ sed -i 's/name: VICTIM$/name: renamed/' ` + site.ConfFile)
 func letVictimLogIn(c *drawnCase) {
 	key, err := os.ReadFile(c.Home() + "/.ssh/id_ed25519")
 	c.Try(err, c.Node(c.victim).WriteFile("/root/.ssh/id_ed25519", key, 0o600))
-	c.On(c.victim, "ssh-keyscan -t ed25519 "+strings.Join(c.names(), " ")+" >>/root/.ssh/known_hosts")
+	c.On(c.victim, "ssh-keyscan -t ed25519 "+strings.Join(c.founders(), " ")+" >>/root/.ssh/known_hosts")
 }
 
 func pveProcedures() []breakage {

@@ -189,7 +189,7 @@ func (c *drawnCase) runAll(commands []site.PrintedCommand) bool {
 
 func (c *drawnCase) tryPrinted(ctx context.Context, command site.PrintedCommand) (output string, err error) {
 	c.T.Logf("run on %s %s: %q", command.On, command.Node, command.Args)
-	nodes := c.names()
+	nodes := c.founders()
 	switch command.On {
 	case "workstation":
 		out, err := c.CtlCommand(ctx, append(command.Args[1:], "--yes")...).CombinedOutput()

@@ -20,7 +20,7 @@ func (c *drawnCase) record(repair []site.PrintedCommand) {
 	program, err := site.Recorder()
 	c.Try(err)
 	file := filepath.Join(c.T.TempDir(), "answers")
-	if out, err := c.Command(c.T.Context(), program, append([]string{file}, c.names()...)...).CombinedOutput(); err != nil {
+	if out, err := c.Command(c.T.Context(), program, append([]string{file}, c.founders()...)...).CombinedOutput(); err != nil {
 		c.T.Fatalf("record: %v\n%s", err, out)
 	}
 

@@ -85,7 +85,7 @@ func TestNodeRingNamesOnLoopback(t *testing.T) {
 		t.Errorf("corosync was restarted (%v, then %v), or the name is still wrong", before, now)
 	}
 
-	c.breakage.plant, c.victims, c.restarted = onVictims(loopback), c.names(), c.names()
+	c.breakage.plant, c.victims, c.restarted = onVictims(loopback), c.founders(), c.founders()
 	if !c.breakIt() {
 		t.Fatal("the nodes find each other")
 	}
@@ -153,7 +153,7 @@ func TestNodeAPairThatBootsWithTwoKeys(t *testing.T) {
 	t.Parallel()
 	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "bookworm", size: 2}, victim: "n2"}
 	c.build(t)
-	c.breakage.plant, c.restarted = onVictim("corosync-keygen"), c.names()
+	c.breakage.plant, c.restarted = onVictim("corosync-keygen"), c.founders()
 	if !c.breakIt() {
 		t.Fatal("the nodes find each other")
 	}

@@ -282,11 +282,11 @@ func follow(s *site.Site, ask, choose string) string {
 		if begun[now.Text+line] {
 			s.T.Fatalf("a loop: %s is to be run again, and nothing has changed", line)
 		}
-		said := s.Run(line)
+		said := s.RunLine(line)
 		// The members may be apart for a moment while they change to another link. A split that lasts uses up all rounds.
 		begun[now.Text+line] = !mayBeRepeated.MatchString(said.Text)
 		for _, next := range said.Commands {
-			s.Run(next)
+			s.RunLine(next)
 		}
 		for deadline := time.Now().Add(15 * time.Second); ; time.Sleep(200 * time.Millisecond) { // links and memberships settle
 			now = look(s, ask)

@@ -70,7 +70,7 @@ func TestNodeSplitBrainWithResources(t *testing.T) {
 				s.T.Errorf("the refusal has other advice than status: %v", r)
 			}
 		}
-		s.Run(s.AdviceFor(idle).Lines()[0]) // ssh may lose its connection
+		s.RunLine(s.AdviceFor(idle).Lines()[0]) // ssh may lose its connection
 		s.Await(idle+" is off", func() bool { return s.Node(idle).State() != lab.Running })
 		if !runsApp(s, active) || !s.OwnViews(active)[active].Quorum.Quorate {
 			s.T.Errorf("%s has lost app or quorum", active)

@@ -44,7 +44,7 @@ func (s *foreignSite) changesWithoutIDs() {
 func (s *foreignSite) rejoinsByAddress() {
 	third := s.hosts[2]
 	s.crash(third)
-	s.reinstall(third)
+	s.reinstallHost(third)
 
 	s.On(third.Name, "hostname stranger")
 	s.Must(cli.ExitFailed, s.args("add", third.Address.String(), "--yes")...)

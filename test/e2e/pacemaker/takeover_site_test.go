@@ -199,8 +199,8 @@ func (s *foreignSite) crash(h styles.Host) {
 	}
 }
 
-// reinstall replaces a machine by an empty one with the same name and addresses.
-func (s *foreignSite) reinstall(h styles.Host) {
+// reinstallHost replaces a machine by an empty one with the same name and addresses.
+func (s *foreignSite) reinstallHost(h styles.Host) {
 	s.T.Helper()
 	s.Try(s.Part(h.Name).Reset(s.T.Context()), s.install(s.Node(h.Name)))
 }

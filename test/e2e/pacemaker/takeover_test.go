@@ -79,7 +79,7 @@ func (s *foreignSite) setToken() {
 func (s *foreignSite) replaceThird() {
 	third := s.hosts[2]
 	s.crash(third)
-	s.reinstall(third)
+	s.reinstallHost(third)
 	s.change("add", third.Name, "--wait")
 	s.HasOutput(third.Name, "crm_node -i; crm_node -n", fmt.Sprint(s.style.NodeID(third), " ", s.style.NodeName(third)))
 }

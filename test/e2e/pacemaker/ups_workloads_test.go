@@ -83,8 +83,8 @@ func (s cephUPSSite) powerCut(name string, run func(cephUPSSite)) {
 
 func (s cephUPSSite) awaitWrites() {
 	s.T.Helper()
-	before := len(readLog(s.CephSite.Site, "/var/log/confirmed"))
-	s.Await("the service writes", func() bool { return len(readLog(s.CephSite.Site, "/var/log/confirmed")) > before })
+	before := len(readLog(s.Site, "/var/log/confirmed"))
+	s.Await("the service writes", func() bool { return len(readLog(s.Site, "/var/log/confirmed")) > before })
 }
 
 // flags returns the flags of the kind of noout that are set anywhere in Ceph, such as "noout" or "default:noout".
@@ -109,7 +109,7 @@ systemctl list-units --all --no-legend 'clusterctl-noout*'`
 func (s cephUPSSite) checkRecovered(adminFlags string) {
 	s.T.Helper()
 	began := time.Now()
-	checkBackInService(s.CephSite.Site)
+	checkBackInService(s.Site)
 	s.awaitWrites()
 	s.Await("clusterctl has left nothing on the nodes", func() bool {
 		traces := s.ReadEach(nooutTraces)
@@ -120,7 +120,7 @@ func (s cephUPSSite) checkRecovered(adminFlags string) {
 	}
 	s.WantNoout("")
 
-	confirmed := readLog(s.CephSite.Site, "/var/log/confirmed")
+	confirmed := readLog(s.Site, "/var/log/confirmed")
 	s.Try(s.Client.WriteFile("/root/confirmed", []byte(strings.Join(confirmed, "")), 0o644),
 		s.Client.WriteFile("/root/read.py", []byte(readConfirmed), 0o644))
 	s.On("n1", "timeout 120 python3 /root/read.py")
@@ -133,7 +133,7 @@ var nooutCommand = regexp.MustCompile(`^(\S+) .*"osd set-group".*"noout".*finish
 func (s cephUPSSite) checkNooutBetween(o site.Outage, resources ...string) {
 	s.T.Helper()
 	var set time.Time
-	for _, line := range slices.Concat(readLog(s.CephSite.Site, "/var/log/ceph/ceph-mon.n1.log"), readLog(s.CephSite.Site, "/var/log/ceph/ceph-mon.n2.log")) {
+	for _, line := range slices.Concat(readLog(s.Site, "/var/log/ceph/ceph-mon.n1.log"), readLog(s.Site, "/var/log/ceph/ceph-mon.n2.log")) {
 		if m := nooutCommand.FindStringSubmatch(line); m != nil && set.IsZero() {
 			if at, _ := time.Parse("2006-01-02T15:04:05.000-0700", m[1]); at.After(o.Began) {
 				set = at
@@ -144,7 +144,7 @@ func (s cephUPSSite) checkNooutBetween(o site.Outage, resources ...string) {
 		s.T.Error("noout was not set")
 		return
 	}
-	for _, line := range readLog(s.CephSite.Site, "/var/log/resources") {
+	for _, line := range readLog(s.Site, "/var/log/resources") {
 		words := strings.Fields(line)
 		if at, _ := strconv.ParseFloat(words[0], 64); slices.Contains(resources, words[2]) && int64(at*1000) > set.UnixMilli() {
 			s.T.Errorf("noout was set at %v, before this: %s", set, line)
@@ -161,7 +161,7 @@ func (s cephUPSSite) checkNooutBetween(o site.Outage, resources ...string) {
 func (s cephUPSSite) cutPowerCleanly(groups ...string) {
 	s.T.Helper()
 	o := s.RunOnBattery(2*time.Minute, groups...)
-	checkStoppedCleanly(s.CephSite.Site, "app", "db", "writer")
+	checkStoppedCleanly(s.Site, "app", "db", "writer")
 	s.checkNooutBetween(o, "app", "db", "writer")
 }
 
@@ -177,13 +177,13 @@ func TestNodeWorkloadPowerCutOnDebian12(t *testing.T) {
 
 	s.powerCut("a node is dead", func(s cephUPSSite) {
 		s.Unplug("n3")
-		s.Await("n3 is fenced", func() bool { return len(readLog(s.CephSite.Site, "/var/log/fenced")) > 0 })
+		s.Await("n3 is fenced", func() bool { return len(readLog(s.Site, "/var/log/fenced")) > 0 })
 		s.awaitWrites()
 		for _, name := range []string{"n1", "n2"} {
 			s.On(name, "crm_resource --wait; : >/var/log/fenced")
 		}
 		o := s.RunOnBattery(2*time.Minute, "n2", "n1")
-		checkStoppedCleanly(s.CephSite.Site, "app", "writer")
+		checkStoppedCleanly(s.Site, "app", "writer")
 		s.checkNooutBetween(o, "app", "writer")
 		s.RestoreMains()
 		s.checkRecovered("")
@@ -208,7 +208,7 @@ func TestNodeWorkloadPowerCutOnDebian12(t *testing.T) {
 // checkOSDIsMissed checks that the flag stays while osd.3 is down, and that the admin is told.
 func (s cephUPSSite) checkOSDIsMissed() {
 	s.T.Helper()
-	checkBackInService(s.CephSite.Site)
+	checkBackInService(s.Site)
 	s.awaitWrites()
 	namesOSD := func(p problem.Problem) bool { return p.Code == "ceph-noout" && strings.Contains(p.Message, "osd.3") }
 	s.Await("status reports the flag", func() bool { return slices.ContainsFunc(s.Status().Problems, namesOSD) })
@@ -257,7 +257,7 @@ func TestNodeWorkloadPowerCutOnDebian13(t *testing.T) {
 	s.powerCut("the monitors have no quorum", func(s cephUPSSite) {
 		s.On("n2", "systemctl stop ceph-mon@n2")
 		s.RunOnBattery(2*time.Minute, "n3", "n2", "n1")
-		checkStoppedCleanly(s.CephSite.Site, "app", "db")
+		checkStoppedCleanly(s.Site, "app", "db")
 		s.RestoreMains()
 		s.checkRecovered("")
 	})
@@ -265,7 +265,7 @@ func TestNodeWorkloadPowerCutOnDebian13(t *testing.T) {
 	s.powerCut("a node with Ceph daemons is removed", func(s cephUPSSite) {
 		s.Expect(cli.ExitOK, "delnode n2 --dry-run", "mon.n2", "ceph osd out 2", "ceph mon remove n2")
 		s.Unplug("n3")
-		s.Await("n3 is fenced", func() bool { return len(readLog(s.CephSite.Site, "/var/log/fenced")) > 0 })
+		s.Await("n3 is fenced", func() bool { return len(readLog(s.Site, "/var/log/fenced")) > 0 })
 		r := s.Expect(cli.ExitOK, "-H n1 delnode n3 --offline --yes", "osd.3")
 		for _, command := range regexp.MustCompile(`(?m)ceph osd (out|purge) .*$`).FindAllString(r.Err, -1) {
 			s.Await(command, func() bool {

@@ -120,7 +120,7 @@ echo hookscript: shared:snippets/hook >>`+file)
 		s.On("n1", "systemd-run -q qm migrate 100 n3 --online --with-local-disks")
 		s.Await("the task", func() bool { return strings.Contains(s.Ctl("ok-to-stop", "n3").Out, task) })
 
-		reboot := awaitMessage(s.pveSite.Site, task, "--yes", "reboot", "n3", "--migrate=false")
+		reboot := awaitMessage(s.Site, task, "--yes", "reboot", "n3", "--migrate=false")
 		s.On("n3", "rm /run/hold")
 		reboot.WantEnd(s.T, cli.ExitPartial, "vm:100")
 		s.run(cli.ExitOK, "--yes", "op", "undo")

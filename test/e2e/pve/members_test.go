@@ -73,7 +73,7 @@ func TestNodePVEUnusableMembers(t *testing.T) {
 			if fault.repair != "" {
 				s.On("n3", fault.repair)
 			} else {
-				s.Site.Run(c.Command)
+				s.RunLine(c.Command)
 			}
 		})
 	}

@@ -173,7 +173,7 @@ func TestNodePVEMigrationsSurviveClusterctl(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 
 	// The kills must come before the end, so their times depend on how fast this machine migrates.
-	trial := awaitMessage(s.pveSite.Site, "set up guest tracking", append([]string{"--yes"}, drain...)...)
+	trial := awaitMessage(s.Site, "set up guest tracking", append([]string{"--yes"}, drain...)...)
 	began := time.Now()
 	trial.WantEnd(t, cli.ExitOK, "migrate guests away")
 	window := time.Since(began) * 6 / 10

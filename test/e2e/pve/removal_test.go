@@ -33,7 +33,7 @@ mkdir -p /etc/pve/priv/storage && echo storage-password >/etc/pve/priv/storage/s
 	s.step("a guest on a local disk needs consent, and the advice moves it", func(s pveSite) {
 		p := s.RefusesWith(problem.CodeGuests, "-H", "n1", "delnode", "n3", "--yes")
 		s.T.Log(p)
-		s.Site.Run(p.Remedy.Lines()[0])
+		s.RunLine(p.Remedy.Lines()[0])
 		s.keptRunning(strings.TrimSpace(s.On("n1", "ls /etc/pve/nodes/n[12]/qemu-server/100.conf | cut -d / -f 5")), vm)
 	})
 	s.step("delnode on the node itself", func(s pveSite) {

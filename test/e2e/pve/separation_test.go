@@ -138,7 +138,7 @@ func TestNodePVEEachSideKeepsItsOwnGuests(t *testing.T) {
 		vm = s.On("n2", showVM)
 		p := s.RefusesWith(problem.CodeGuests, "add", "n2")
 		s.T.Log(p)
-		s.Site.Run(p.Remedy.Lines()[0])
+		s.RunLine(p.Remedy.Lines()[0])
 		s.Must(cli.ExitOK, "add", "n2", "--keep-guests", "--yes")
 	})
 

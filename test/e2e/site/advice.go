@@ -66,9 +66,9 @@ func ParseFailure(stderr string) Answer {
 	return a
 }
 
-// Run runs a command as a shell does, beside the nodes, and returns what it prints
+// RunLine runs a command as a shell does, beside the nodes, and returns what it prints
 // when it fails. Questions are answered with yes.
-func (s *Site) Run(line string) Answer {
+func (s *Site) RunLine(line string) Answer {
 	s.T.Helper()
 	dir := s.T.TempDir()
 	wrapper := fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\" --yes -o json\n", Tool)
