@@ -70,7 +70,9 @@ func (rb *rollback) losersOf(f forecast) []string {
 		return nil
 	}
 
-	losers := slices.Concat(f.witnesses().Assuming(quorumcheck.Certain).Lasting().Nodes(), f.LastQuorumStopped(rb.plan, f.act))
+	wasRunning := func(name string) bool { return rb.plan.Seen[name].Active } // the others may leave again, unless quorum ends with them
+	losers := lists.Filter(f.witnesses().Assuming(quorumcheck.Certain).Lasting().Nodes(), wasRunning)
+	losers = append(losers, f.LastQuorumStopped(rb.plan, f.act)...)
 	return lists.Filter(lists.SortedSet(losers), func(name string) bool {
 		was := rb.plan.Seen[name]
 		isNew := was.Baseline != nil && !was.Baseline.IsInCluster

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -41,5 +42,17 @@ func TestARunStopsBeforeAHarmUntilThatIsAccepted(t *testing.T) {
 				t.Errorf("the consent has not changed whether %s has quorum", tt.node)
 			}
 		})
+	}
+}
+
+func TestUndoNeedsNoConsentToTakeOutTheNodesThatHaveJoined(t *testing.T) {
+	t.Parallel()
+	for _, scenario := range []string{"create", "add-2-3", "device-unpark-2-3"} {
+		for call := 6; call < 18; call++ {
+			walk := fmt.Sprintf("%s 1: interrupt %d; -H n1 scenario; -H n1 op undo --yes", scenario, call)
+			if errs := sim.RunWalk(t, parseWalk(t, walk), sim.WalkOptions{}).Steps[2].Problems; errs.HasCode(problem.CodeNeedsAccept, "") {
+				t.Errorf("%s: %v", walk, errs)
+			}
+		}
 	}
 }
