@@ -24,7 +24,7 @@ func asksAboutDB(s *site.Site) {
 	for _, verb := range []string{"stop", "restart", "delnode"} {
 		u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
 		screen, err := u.Run(s.T, s.CtlCommand(s.T.Context(), verb, "n3"))
-		if err == nil || len(u.Asked) != 1 || !strings.Contains(screen, "No other node can run db") {
+		if err == nil || len(u.Asked) != 1 || !strings.Contains(screen, "resource:db") {
 			s.T.Errorf("%s: %v\n%s", verb, err, screen)
 		}
 	}
