@@ -28,7 +28,7 @@ func (c *Client) Check(ctx context.Context, seeds []node.PlanNode, s netcheck.Sp
 	}
 
 	end = c.reporter().Reading(fmt.Sprintf("measure the network for about %s", check.Time().Round(time.Second)+time.Second))
-	err = check.Measure(ctx, nodes, p)
+	err = check.Measure(ctx, nodes, p.StartAgent)
 	end(err)
 	if err != nil {
 		return nil, err

@@ -21,6 +21,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/quorum"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
 )
@@ -78,10 +79,6 @@ func (n *bareNode) Equipment(_ context.Context, packages []string) (*node.Equipm
 		out += nodetest.Section("ufwrules", 0, "ufw allow from 10.0.0.0/24 to any port 5404:5412 proto udp")
 	}
 	return node.ParseEquipment([]byte(out + nodetest.Section("end", 0, "")))
-}
-
-func (n *bareNode) RunCommands(context.Context, [][]string, time.Duration) error {
-	return errors.New("commands without a journal")
 }
 
 // Do records the operations that prepare a machine, which the simulator only writes to its journal.
@@ -346,6 +343,9 @@ func (n *slowMirrorNode) Runtime(ctx context.Context) (*node.Runtime, error) {
 	}
 	return n.bareNode.Runtime(ctx)
 }
+
+// Votes has no members, so the executor asks Runtime.
+func (*slowMirrorNode) Votes(context.Context) (quorum.Status, error) { return quorum.Status{}, nil }
 
 func (n *slowMirrorNode) Facts(ctx context.Context, hosts []string) (*node.Facts, error) {
 	if err := n.awaitDownload(ctx); err != nil {

@@ -18,7 +18,7 @@ import (
 // device. They are in a database of NSS.
 const CertificatePath = "/etc/corosync/qdevice/net/nssdb"
 
-// DeviceMachine is a node of a cluster with a quorum device, or the device's host.
+// DeviceMachine is the part of a Node that serves a quorum device, as a member of its cluster or as its host.
 type DeviceMachine interface {
 	// Request makes a key that stays on the node, and returns a request for its certificate,
 	// in base64. authority is the certificate of who signs it.
@@ -35,32 +35,21 @@ type DeviceMachine interface {
 	LookAtArbiter(ctx context.Context) (*Arbiter, error)
 }
 
-// deviceShell is the DeviceMachine for a machine with a shell.
-type deviceShell struct{ *shellNode }
-
-// DeviceMachineOf returns what a connected machine can do for a quorum device.
-func DeviceMachineOf(n Node) DeviceMachine {
-	if shell, ok := n.(*shellNode); ok {
-		return deviceShell{shell}
-	}
-	return n.(DeviceMachine)
-}
-
 // runDevice calls a function of script/device.sh.
-func (n deviceShell) runDevice(ctx context.Context, stdin []byte, args ...string) ([]byte, error) {
+func (n *shellNode) runDevice(ctx context.Context, stdin []byte, args ...string) ([]byte, error) {
 	return n.RunScript(ctx, ssh.Command{Script: script.Named("device"), Args: args, Stdin: [][]byte{stdin}})
 }
 
-func (n deviceShell) Request(ctx context.Context, cluster string, authority []byte) (string, error) {
+func (n *shellNode) Request(ctx context.Context, cluster string, authority []byte) (string, error) {
 	out, err := n.runDevice(ctx, authority, "request", cluster)
 	return strings.TrimSpace(string(out)), err
 }
 
-func (n deviceShell) Authority(ctx context.Context) ([]byte, error) {
+func (n *shellNode) Authority(ctx context.Context) ([]byte, error) {
 	return n.runDevice(ctx, nil, "authority")
 }
 
-func (n deviceShell) Sign(ctx context.Context, cluster string, requests []string) ([]string, error) {
+func (n *shellNode) Sign(ctx context.Context, cluster string, requests []string) ([]string, error) {
 	out, err := n.runDevice(ctx, nil, append([]string{"sign", cluster}, requests...)...)
 	if err != nil {
 		return nil, err
@@ -104,7 +93,7 @@ type ArbiterClient struct {
 	Vote    string // ACK if the node has the vote
 }
 
-func (n deviceShell) readDeviceSections(ctx context.Context, args ...string) (map[string]Section, error) {
+func (n *shellNode) readDeviceSections(ctx context.Context, args ...string) (map[string]Section, error) {
 	sec, err := readSections(ctx, n, ssh.Command{Script: script.Named("device-look"), Args: args})
 	if err != nil {
 		return nil, fmt.Errorf("failed to query the quorum device: %w", err)
@@ -113,7 +102,7 @@ func (n deviceShell) readDeviceSections(ctx context.Context, args ...string) (ma
 }
 
 // LookAtMember implements DeviceMachine.
-func (n deviceShell) LookAtMember(ctx context.Context, host string, port int) (*DeviceMember, error) {
+func (n *shellNode) LookAtMember(ctx context.Context, host string, port int) (*DeviceMember, error) {
 	sec, err := n.readDeviceSections(ctx, "look_member", host, strconv.Itoa(port))
 	if err != nil {
 		return nil, err
@@ -171,7 +160,7 @@ func parseLabels(text string) map[string]string {
 }
 
 // LookAtArbiter implements DeviceMachine.
-func (n deviceShell) LookAtArbiter(ctx context.Context) (*Arbiter, error) {
+func (n *shellNode) LookAtArbiter(ctx context.Context) (*Arbiter, error) {
 	facts, err := n.Facts(ctx, nil)
 	if err != nil {
 		return nil, err

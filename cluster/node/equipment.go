@@ -33,42 +33,12 @@ type Equipment struct {
 	filterFile string     // the content of that file
 }
 
-// PreparedMachine is a machine that can be prepared.
-type PreparedMachine interface {
-	// Equipment reads what the machine has. It looks for the programs by name.
-	Equipment(ctx context.Context, programs []string) (*Equipment, error)
-	// RunCommands carries out commands in order, and stops at the first that fails. The
-	// error has the end of its output.
-	//
-	// Deprecated: it keeps no journal. Use cluster.Client.Prepare.
-	RunCommands(ctx context.Context, commands [][]string, limit time.Duration) error
-}
-
-type prepareShell struct{ *shellNode }
-
-// PreparedMachineOf returns what can be done to prepare a connected machine.
-func PreparedMachineOf(n Node) PreparedMachine {
-	if shell, ok := n.(*shellNode); ok {
-		return prepareShell{shell}
-	}
-	return n.(PreparedMachine)
-}
-
-func (n prepareShell) Equipment(ctx context.Context, programs []string) (*Equipment, error) {
+func (n *shellNode) Equipment(ctx context.Context, programs []string) (*Equipment, error) {
 	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("equipment"), Args: programs, Timeout: 3 * time.Minute})
 	if err != nil {
 		return nil, fmt.Errorf("failed to check packages and firewall: %w", err)
 	}
 	return ParseEquipment(out)
-}
-
-func (n prepareShell) RunCommands(ctx context.Context, commands [][]string, limit time.Duration) error {
-	args := []string{"run_commands"}
-	for _, c := range commands {
-		args = append(append(args, fmt.Sprint(len(c))), c...)
-	}
-	_, err := n.RunScript(ctx, ssh.Command{Script: script.Change("prepare.sh"), Args: args, Timeout: limit})
-	return err
 }
 
 // ParseEquipment reads what script/equipment.sh prints.
@@ -131,12 +101,12 @@ func (e *Equipment) MissingRepository() (what, command string) {
 	return e.Distribution.repository, e.Distribution.enable
 }
 
-// DownloadCommands returns the commands for RunCommands that download packages without installing them.
+// DownloadCommands returns the commands that download packages without installing them.
 func (d *Distribution) DownloadCommands(packages []string) [][]string {
 	return [][]string{append([]string{"download_packages", d.program}, packages...)}
 }
 
-// InstallCommand returns the command for RunCommands that installs packages.
+// InstallCommand returns the command that installs packages.
 func (d *Distribution) InstallCommand(packages []string) []string {
 	return append([]string{"install_packages", d.program}, packages...)
 }

@@ -53,7 +53,7 @@ func TestLinkStatisticsThatTimeOutAreAnError(t *testing.T) {
 
 // fixedAnswer answers every script alike.
 type fixedAnswer struct {
-	script.Shell
+	Node
 	text string
 }
 

@@ -5,6 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/node/op"
+	"clusterctl/quorum"
+	"clusterctl/ssh"
 )
 
 // Node is one connected machine, as the planner and the Executor see it. Each
@@ -29,6 +34,9 @@ type Node interface {
 	Preconditions(ctx context.Context) (*Facts, error)
 	// Runtime reads what corosync reports. It returns nil if corosync does not run.
 	Runtime(ctx context.Context) (*Runtime, error)
+	// Votes reads only members and votes, in less than half the time of Runtime. The status
+	// has no members if corosync does not answer at once. Runtime has the reason.
+	Votes(ctx context.Context) (quorum.Status, error)
 	// Lock takes the node's lock, or fails with *HeldError. It does not wait until
 	// the lock is free.
 	Lock(ctx context.Context, h Holder) error
@@ -56,6 +64,11 @@ type Node interface {
 	// Blobs returns the new file contents that the journal keeps for an operation,
 	// by hash.
 	Blobs(ctx context.Context, op string) (map[string][]byte, error)
+	// ReadFiles returns files as they are, and as they were before an operation. It returns nil
+	// if the operation is not open on the node. It leaves out what /etc/pve does not show.
+	ReadFiles(ctx context.Context, op string, paths []string) (op.JournalFiles, error)
+	// Amend adds contents to an operation, and lets it replace the accepted files.
+	Amend(ctx context.Context, op string, blobs map[string][]byte, accepted []op.AcceptedFile) error
 	// LinkStats returns what knet measures on the node's links.
 	LinkStats(ctx context.Context) ([]LinkStat, error)
 	// Past returns the operations that are over and still in the journal.
@@ -64,6 +77,21 @@ type Node interface {
 	Key(ctx context.Context) ([]byte, error)
 	// Tail returns the last lines of the journal of a systemd unit.
 	Tail(ctx context.Context, unit string, lines int) (string, error)
+	// LookAtPacemaker reads the state of Pacemaker. It asks dc whether it is idle, unless dc is "".
+	LookAtPacemaker(ctx context.Context, dc string) (PacemakerLook, error)
+	// SimulatePacemaker returns the present state, and then what pacemaker's scheduler makes of it
+	// after each phase. It changes nothing.
+	SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error)
+	// Equipment reads the machine's packages and firewall. It looks for the programs by name.
+	Equipment(ctx context.Context, programs []string) (*Equipment, error)
+	// SendTestPackets sends the packets, and returns by AnswerKey what became of each.
+	SendTestPackets(ctx context.Context, packets []TestPacket) (map[string]string, error)
+	// RunScript returns what a script prints. It fails if the script does.
+	RunScript(ctx context.Context, c ssh.Command) ([]byte, error)
+	// StartProgram starts a script that takes input while it runs. Unlike the other methods,
+	// it works while the node's shell is busy.
+	StartProgram(ctx context.Context, script string, args ...string) (*ssh.Program, error)
+	DeviceMachine
 	// Close ends the use of the connection by this Node. That releases the lock.
 	Close() error
 }

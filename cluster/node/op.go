@@ -60,11 +60,7 @@ func (pendingError) Is(target error) bool { return target == ErrPending }
 // KeptFiles returns the files that op.InstallUpdates of an operation has left beside configuration files
 // that the admin had changed: the package's version, or the admin's own if the package has replaced it.
 func KeptFiles(ctx context.Context, n Node, op string) ([]string, error) {
-	shell, ok := n.(script.Shell)
-	if !ok {
-		return nil, nil
-	}
 	list := JournalDir + "/op/" + op + "/update.kept"
-	out, err := shell.RunScript(ctx, ssh.Command{Script: script.Named("read_file.sh"), Args: []string{list}})
+	out, err := n.RunScript(ctx, ssh.Command{Script: script.Named("read_file.sh"), Args: []string{list}})
 	return strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' }), err
 }

@@ -37,7 +37,7 @@ func (p Ports) source() string {
 type Change struct {
 	What        string
 	Ops         []Op       // each adds a rule
-	Do, Undo    [][]string // the same change and its rollback, as commands for RunCommands
+	Do, Undo    [][]string // the same change and its rollback, as commands for run_commands in script/prepare.sh
 	CommitPoint string     // what Undo leaves as it is; "": nothing
 }
 

@@ -104,17 +104,6 @@ type PacemakerLook struct {
 	State  *crm.State // nil: pacemaker does not answer
 }
 
-// PacemakerReader is a Node that can ask pacemaker for more than Facts has.
-type PacemakerReader interface {
-	// LookAtPacemaker reads the state. It asks dc whether it is idle, unless dc is "".
-	LookAtPacemaker(ctx context.Context, dc string) (PacemakerLook, error)
-	// SimulatePacemaker returns the present state, and then what pacemaker's scheduler makes of it
-	// after each phase. It changes nothing.
-	SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error)
-}
-
-var _ PacemakerReader = (*shellNode)(nil)
-
 func (n *shellNode) askPacemaker(ctx context.Context, limit time.Duration, input [][]byte, args ...string) (map[string]Section, error) {
 	return readSections(ctx, n, ssh.Command{Script: script.Named("pacemaker"), Args: args, Stdin: input, Timeout: limit})
 }

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster/node/script"
 	"clusterctl/internal/text"
 	"clusterctl/ssh"
 )
@@ -56,8 +55,8 @@ func (s Section) uncheckedBytes() []byte { return s.Out }
 func (s Section) cloned() Section { return Section{s.status, slices.Clone(s.Out), s.failure} }
 
 // readSections runs a script and parses its answer. The packages above this one use remote.Read.
-func readSections(ctx context.Context, shell script.Shell, c ssh.Command) (map[string]Section, error) {
-	out, err := shell.RunScript(ctx, c)
+func readSections(ctx context.Context, n Node, c ssh.Command) (map[string]Section, error) {
+	out, err := n.RunScript(ctx, c)
 	if err != nil {
 		return nil, err
 	}

@@ -52,12 +52,10 @@ func (n *shellNode) Close() error {
 	return n.shell.Close()
 }
 
-// StartProgram starts a script that takes input while it runs. It does not use the shell.
 func (n *shellNode) StartProgram(ctx context.Context, code string, args ...string) (*ssh.Program, error) {
 	return n.host.Program(ctx, code, args...)
 }
 
-// RunScript runs a script. It fails if the script does.
 func (n *shellNode) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
 	res, err := script.Intercept(ctx, n.name, c, func() (ssh.Result, error) { return n.shell.Run(ctx, withToolLimit(ctx, c)) })
 	if err != nil {

@@ -42,10 +42,8 @@ func (p *Plan) CheckRestart(ctx context.Context, n Node, f *Facts, onNode func(c
 	}
 	r.onNode = onNode
 	file, _ := corosyncconf.Parse(ConfPath, r.conf) // checkFile reports the errors
-	if shell, ok := n.(script.Shell); ok {
-		if err := r.askNode(ctx, shell, file); err != nil {
-			return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("failed to check whether corosync can start: %w", err)))
-		}
+	if err := r.askNode(ctx, n, file); err != nil {
+		return problem.ProblemsOf(WrapError(f.Node, fmt.Errorf("failed to check whether corosync can start: %w", err)))
 	}
 	if len(r.faults) == 0 {
 		r.checkFile(file)
@@ -88,7 +86,7 @@ func (r *restart) refuse(remedy howto.Remedy, format string, args ...any) {
 }
 
 // askNode runs script/startable.sh.
-func (r *restart) askNode(ctx context.Context, n script.Shell, file *corosyncconf.File) error {
+func (r *restart) askNode(ctx context.Context, n Node, file *corosyncconf.File) error {
 	// Unchecked: the output of the test ends with its exit status, and bash itself finds the missing files.
 	stateDir, _ := file.Root().Section("system").Get("state_dir")
 	sec, err := readSections(ctx, n, ssh.Command{

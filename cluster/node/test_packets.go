@@ -30,14 +30,6 @@ type TestPacket struct {
 // AnswerKey identifies the packet in the answer of the node that sends it.
 func (p TestPacket) AnswerKey() string { return fmt.Sprintf("%d:%s", p.Link, p.To) }
 
-// packetSender is a Node that can send test packets to other nodes.
-type packetSender interface {
-	SendTestPackets(ctx context.Context, packets []TestPacket) (map[string]string, error)
-}
-
-var _ packetSender = (*shellNode)(nil)
-
-// SendTestPackets sends the packets, and returns by AnswerKey what became of each.
 func (n *shellNode) SendTestPackets(ctx context.Context, packets []TestPacket) (map[string]string, error) {
 	// Unchecked: the script puts the outcome of each packet into words, also that of a failure.
 	var args []string
@@ -81,11 +73,10 @@ func (p *Plan) CheckConnectivity(ctx context.Context, members membersReached, fa
 	var mu sync.Mutex
 	answers := map[TestPacket]string{}
 	err := Each(slices.Sorted(maps.Keys(by)), func(name string) error {
-		n, ok := nodes[name].(packetSender)
-		if !ok {
+		if nodes[name] == nil {
 			return nil
 		}
-		got, err := sendFrom(ctx, n, config, by[name])
+		got, err := sendFrom(ctx, nodes[name], config, by[name])
 		mu.Lock()
 		defer mu.Unlock()
 		maps.Copy(answers, got)
@@ -103,7 +94,7 @@ func (p *Plan) CheckConnectivity(ctx context.Context, members membersReached, fa
 //
 // A firewall that blocks the spare port of a running member may still allow the link's port, so that is tried next. This is
 // done only with knet, which discards stray packets before corosync parses them.
-func sendFrom(ctx context.Context, n packetSender, conf corosyncconf.Config, packets []TestPacket) (map[TestPacket]string, error) {
+func sendFrom(ctx context.Context, n Node, conf corosyncconf.Config, packets []TestPacket) (map[TestPacket]string, error) {
 	got, err := n.SendTestPackets(ctx, packets)
 	if err != nil {
 		return nil, err

@@ -8,12 +8,15 @@ import (
 )
 
 // answersByPort is a node whose test packets get a fixed answer for each port.
-type answersByPort map[int]string
+type answersByPort struct {
+	Node
+	answers map[int]string
+}
 
 func (a answersByPort) SendTestPackets(_ context.Context, packets []TestPacket) (map[string]string, error) {
 	answers := map[string]string{}
 	for _, packet := range packets {
-		answers[packet.AnswerKey()] = a[packet.Port]
+		answers[packet.AnswerKey()] = a.answers[packet.Port]
 	}
 	return answers, nil
 }
@@ -35,7 +38,7 @@ func TestABlockedSparePortIsNotAnError(t *testing.T) {
 			conf.Totem.Transport = tt.transport
 			packets := []TestPacket{{From: "n3", To: "n1", Port: 5412, OtherPort: 5412, ReachableOnly: true}}
 
-			answers, err := sendFrom(t.Context(), answersByPort{5412: tt.spare, 5405: tt.link}, conf, packets)
+			answers, err := sendFrom(t.Context(), answersByPort{answers: map[int]string{5412: tt.spare, 5405: tt.link}}, conf, packets)
 			if err != nil {
 				t.Fatal(err)
 			}

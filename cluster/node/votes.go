@@ -10,14 +10,6 @@ import (
 	"clusterctl/ssh"
 )
 
-// VotesReader is a Node that can report members and votes alone. That takes the machine
-// less than half the time of Node.Runtime.
-type VotesReader interface {
-	// Votes returns a status without members if corosync does not answer at once.
-	// Node.Runtime has the reason.
-	Votes(ctx context.Context) (quorum.Status, error)
-}
-
 var votesScript = script.Named("votes.sh")
 
 func (n *shellNode) Votes(ctx context.Context) (status quorum.Status, err error) {
@@ -33,7 +25,7 @@ func (n *shellNode) Votes(ctx context.Context) (status quorum.Status, err error)
 	return status, nil
 }
 
-// NeedsOnlyVotes reports whether members and votes show all that w wants.
+// NeedsOnlyVotes reports whether members and votes are enough to check the postcondition.
 func (p Postcondition) NeedsOnlyVotes() bool {
 	return p.Version == 0 && len(p.Links) == 0 && len(p.Cmap) == 0 && !p.Device
 }

@@ -44,7 +44,7 @@ exec "$@"`
 			if _, err := shell.Run(t.Context(), ssh.Command{Script: `PATH=$1:$PATH`, Args: []string{dir}, InShell: true}); err != nil {
 				t.Fatal(err)
 			}
-			status, err := n.(node.VotesReader).Votes(t.Context())
+			status, err := n.Votes(t.Context())
 			if err != nil || len(status.Members) != c.members {
 				t.Errorf("got %+v, %v", status, err)
 			}

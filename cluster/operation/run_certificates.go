@@ -44,7 +44,7 @@ func (r *run) signedRequests(ctx context.Context, nodes []string, clusterName st
 		return "", err
 	}
 	defer func() { _ = host.Close() }()
-	arbiter := node.DeviceMachineOf(host)
+	arbiter := host
 	authority, err := arbiter.Authority(ctx)
 	if err != nil {
 		return "", node.WrapError(name, err)
@@ -55,7 +55,7 @@ func (r *run) signedRequests(ctx context.Context, nodes []string, clusterName st
 	var mu sync.Mutex
 	requests := map[string]string{}
 	err = node.Each(nodes, func(name string) error {
-		request, err := node.DeviceMachineOf(r.Connection(name)).Request(ctx, clusterName, authority)
+		request, err := r.Connection(name).Request(ctx, clusterName, authority)
 		mu.Lock()
 		defer mu.Unlock()
 		requests[name] = request
@@ -99,7 +99,7 @@ func (r *run) checkArbiterReached(ctx context.Context, nodes []string) error {
 		return fmt.Errorf("invalid arbiter port: %w", err)
 	}
 	return node.Each(nodes, func(name string) error {
-		m, err := node.DeviceMachineOf(r.Connection(name)).LookAtMember(ctx, host, port)
+		m, err := r.Connection(name).LookAtMember(ctx, host, port)
 		if err != nil || m.Reached {
 			return node.WrapError(name, err)
 		}

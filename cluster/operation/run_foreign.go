@@ -47,7 +47,7 @@ func (r *run) keepForeignChanges(ctx context.Context, rest foreign.Rest, names [
 	result.Plan.Blobs = r.planned.Blobs
 
 	_, err = session.FromEachNode(ctx, r.Session, names, func(name string, n node.Node) (struct{}, error) {
-		return struct{}{}, journalOf(n).Amend(ctx, r.Entry.ID, result.Blobs, result.AcceptedOn(name))
+		return struct{}{}, n.Amend(ctx, r.Entry.ID, result.Blobs, result.AcceptedOn(name))
 	})
 	if err != nil {
 		return nil, err
@@ -72,20 +72,10 @@ func (r *run) noteStoppedNodes(facts map[string]*node.Facts) {
 func (r *run) readFiles(ctx context.Context, rest foreign.Rest, names []string) (map[string]op.JournalFiles, error) {
 	names = lists.Filter(names, func(name string) bool { return len(rest.Paths(name)) != 0 })
 	files, err := session.FromEachNode(ctx, r.Session, names, func(name string, n node.Node) (op.JournalFiles, error) {
-		if journal := journalOf(n); journal != nil {
-			return journal.ReadFiles(ctx, r.Entry.ID, rest.Paths(name))
-		}
-		return nil, nil // its Ops still refuse a file that they do not know
+		return n.ReadFiles(ctx, r.Entry.ID, rest.Paths(name))
 	})
 	maps.DeleteFunc(files, func(_ string, own op.JournalFiles) bool { return own == nil })
 	return files, err
-}
-
-func journalOf(n node.Node) foreign.Journal {
-	if damaged, ok := n.(damagedJournal); ok {
-		n = damaged.Node
-	}
-	return foreign.JournalOf(n)
 }
 
 // resumeWithForeignChanges prepares a resume that begins with the step with index first.

@@ -162,10 +162,9 @@ func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
 	}
 }
 
-// readBondFaults returns nothing for a node without a shell, such as a simulated one.
 func (r *run) readBondFaults(ctx context.Context, name string) ([]node.BondFault, error) {
 	n, err := r.Node(ctx, name)
-	if err != nil || !remote.HasShell(n) {
+	if err != nil {
 		return nil, err
 	}
 	sections, err := remote.Read(ctx, n, ssh.Command{Script: script.Named("bonds"), Timeout: bondPatience})

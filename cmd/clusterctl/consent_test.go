@@ -125,8 +125,6 @@ type pinnedNode struct {
 	w *sim.World
 }
 
-var _ node.PacemakerReader = pinnedNode{}
-
 func (n pinnedNode) state(isUp func(string) bool) *crm.State {
 	state := &crm.State{DC: "n1", Fencing: true, Version: "2.1.5", Resources: []crm.Resource{{ID: "db", Role: "Stopped", Managed: true}}}
 	for _, id := range []string{"1", "2", "3"} {

@@ -10,7 +10,6 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
-	"clusterctl/cluster/node/script"
 	"clusterctl/internal/cli"
 	"clusterctl/ssh"
 	"clusterctl/test/sim"
@@ -26,10 +25,7 @@ func (n nodeWithoutSQLite) RunScript(ctx context.Context, c ssh.Command) ([]byte
 	if slices.Contains(c.Args, "print_pve") {
 		return nil, errors.New("sqlite3: not found")
 	}
-	if shell, hasShell := n.Node.(script.Shell); hasShell {
-		return shell.RunScript(ctx, c)
-	}
-	return nil, errors.ErrUnsupported
+	return n.Node.RunScript(ctx, c)
 }
 
 func (n nodeWithoutSQLite) Do(ctx context.Context, id string, note node.Note, ops []node.Op, timeout time.Duration) error {

@@ -22,10 +22,8 @@ func answerForecastScripts(ctx context.Context, to *conn, command ssh.Command) (
 		maps.Copy(records, nodetest.FenceAnswers(command.Args[1:], nodetest.FenceDevice("power", "fence_switch"), "power"))
 	case len(command.Args) > 0 && command.Args[0] == "put_placement":
 		records["constraints"] = "<constraints/>"
-	case len(command.Args) > 0 && command.Args[0] == "look_at_new_node": // it has the watchdog that sbd needs
-		for i := range command.Args[1:] {
-			records["answer:"+strconv.Itoa(i)] = ""
-		}
+	case len(command.Args) > 0 && command.Args[0] == "look_at_new_node":
+		return nodetest.SoundAnswer(command)
 	case len(command.Args) > 0 && command.Args[0] == "put_losses":
 		to.w.mu.Lock()
 		defer to.w.mu.Unlock()

@@ -354,6 +354,7 @@ func (m *Machine) Facts() *node.Facts {
 		Resolved: map[string][]netip.Addr{m.name: {netip.MustParseAddr("127.0.1.1")}},
 		FreeKB:   map[string]int64{"/etc": 1 << 20, "/var/lib": 1 << 20},
 	}
+	f.SBDSettings = node.ParseSBDSettings("")
 	f.FQDN = m.otherNames.FQDN
 	for name, address := range m.w.hosts {
 		f.Resolved[name] = []netip.Addr{address}
@@ -370,7 +371,7 @@ func (m *Machine) Facts() *node.Facts {
 			f.PVE.Addresses = map[string]string{m.name: m.addressIn(oldNetwork).String()}
 		}
 		f.PVE.Peers, f.PVE.CA = m.pvePeers(), m.pve.files["pve-root-ca.pem"]
-		f.PVE.FormerCA = m.pve.files[op.DepartureFile]
+		f.PVE.FormerCA, _, _ = strings.Cut(m.pve.files[op.DepartureFile], "\n")
 		f.PVE.LRM, f.PVE.LRMMode, f.PVE.Watchdog = "wait_for_agent_lock", "active", m.Armed()
 		if m.Armed() && m.Active("pve-ha-lrm") {
 			f.PVE.LRM = "active"

@@ -11,12 +11,16 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
+	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
 )
 
 // namesake is a machine of another cluster that answers in the place of one of
 // ours: it has the same name, and its cluster's nodes have the same names as ours.
 // It is a cluster.Node that may be looked at, and never be locked or changed.
 type namesake struct {
+	node.Node // nil: it is asked nothing else before it is recognized
+
 	w     *World
 	m     *Machine // the one whose name it has
 	alike bool     // its site has the same private networks, so the same ring addresses
@@ -101,6 +105,15 @@ func (n *namesake) Begin(context.Context, node.Entry, map[string][]byte, []strin
 
 func (n *namesake) Do(_ context.Context, _ string, note node.Note, _ []node.Op, _ time.Duration) error {
 	return n.reportTouch(note.String())
+}
+
+func (n *namesake) Votes(ctx context.Context) (quorum.Status, error) {
+	rt, err := n.Runtime(ctx)
+	return rt.Quorum, err
+}
+
+func (n *namesake) RunScript(context.Context, ssh.Command) ([]byte, error) {
+	return nil, nodetest.ErrNotModelled // the scripts outside a plan only read
 }
 
 // Astray makes the machine's name lead to a machine of another cluster, until everything

@@ -90,7 +90,7 @@ func (a *Admin) Connect(ctx context.Context, n node.PlanNode) (node.Node, error)
 		case a.dead:
 			reply <- nil
 		case m.isAstray(n):
-			a.w.runAfter(a.w.drawTime(20*time.Millisecond, 90*time.Millisecond), func() { reply <- &namesake{a.w, m, m.alike} })
+			a.w.runAfter(a.w.drawTime(20*time.Millisecond, 90*time.Millisecond), func() { reply <- &namesake{w: a.w, m: m, alike: m.alike} })
 		case a.canReach(m) && !m.lacksAddress(address):
 			a.w.runAfter(a.w.drawTime(20*time.Millisecond, 90*time.Millisecond), func() { reply <- a.openIf(m, n.Name, address) })
 		case !m.up, a.canReach(m):
@@ -124,9 +124,7 @@ func (a *Admin) openIf(m *Machine, name string, address netip.Addr) node.Node {
 	if a.w.aliases[name] == m {
 		c.alias = name
 	}
-	if c.address = address; a.w.pacemaker != nil {
-		return pacemakerConn{c}
-	}
+	c.address = address
 	return c
 }
 
@@ -180,7 +178,8 @@ type conn struct {
 	w      *World
 	s      *session
 	broken bool
-	calls  []*call // the first one is under way
+	calls  []*call      // the first one is under way
+	run    scriptRunner // nil: see answerAtOnce
 
 	address netip.Addr // the machine's end, if its addresses can change
 }

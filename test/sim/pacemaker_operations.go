@@ -178,7 +178,6 @@ func (p *pacemakerCluster) addToFacts(m *Machine, f *node.Facts) {
 	if p == nil {
 		return
 	}
-	f.SBDSettings = node.ParseSBDSettings("")
 	if p.orphaned.has(m) { // pacemakerd is still running, and crm_mon fails
 		unit := f.Units[pacemakerUnit]
 		unit.Active = "active"
@@ -285,10 +284,10 @@ func (p *pacemakerCluster) simulatePhases(config cibConfig, s cibStatus, phases 
 	return states
 }
 
-// pacemakerConn is a connection to a machine that has Pacemaker's tools.
-type pacemakerConn struct{ *conn }
-
-func (c pacemakerConn) LookAtPacemaker(ctx context.Context, dc string) (node.PacemakerLook, error) {
+func (c *conn) LookAtPacemaker(ctx context.Context, dc string) (node.PacemakerLook, error) {
+	if c.w.pacemaker == nil { // it is not installed
+		return node.PacemakerLook{}, nil
+	}
 	out, err := c.callMachine(ctx, "pacemaker", 0, func(sh *shell) (any, error) {
 		if err := sh.takeStep(20*time.Millisecond, 80*time.Millisecond); err != nil {
 			return nil, err
@@ -303,7 +302,10 @@ func (c pacemakerConn) LookAtPacemaker(ctx context.Context, dc string) (node.Pac
 	return look, err
 }
 
-func (c pacemakerConn) SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error) {
+func (c *conn) SimulatePacemaker(ctx context.Context, phases []crm.Phase) ([]*crm.State, error) {
+	if c.w.pacemaker == nil {
+		return nil, errNoController
+	}
 	out, err := c.callMachine(ctx, "simulate", 0, func(sh *shell) (any, error) {
 		if err := sh.takeStep(100*time.Millisecond, 300*time.Millisecond); err != nil {
 			return nil, err

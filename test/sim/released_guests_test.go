@@ -29,7 +29,7 @@ func sampledGuestJoin(name, haResources string) Scenario {
 		connect := c.Connector.Connect
 		c.Connector.Connect = func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			n, err := connect(ctx, target)
-			if shell, ok := n.(scriptConn); ok && target.Name == "n3" {
+			if shell, ok := n.(*conn); ok && target.Name == "n3" {
 				return sampledGuestHost{shell}, err
 			}
 			return n, err
@@ -43,10 +43,10 @@ func sampledGuestJoin(name, haResources string) Scenario {
 }
 
 // sampledGuestHost is a connection to n3 that lists its guest.
-type sampledGuestHost struct{ scriptConn }
+type sampledGuestHost struct{ *conn }
 
 func (h sampledGuestHost) Facts(ctx context.Context, addresses []string) (*node.Facts, error) {
-	f, err := h.scriptConn.Facts(ctx, addresses)
+	f, err := h.conn.Facts(ctx, addresses)
 	if err == nil && f.PVE != nil {
 		f.PVE.Guests = []string{"100"}
 	}

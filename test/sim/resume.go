@@ -92,6 +92,7 @@ func refusals() []refusal {
 
 		// An owner has started a guest on the node that is to go down.
 		{codes: []problem.Code{problem.CodeStep}, text: "is now running on this node", isDue: (*player).hasOwnersGuest},
+		{codes: []problem.Code{problem.CodeGuests}, text: "was not running on this node when", isDue: (*player).hasOwnersGuest},
 	}
 }
 

@@ -74,13 +74,24 @@ func (sh *shell) opReplacePVESecrets(o node.Op) error {
 		if ca != op.ClusterCAOf(o) {
 			return nil // with a warning
 		}
-		m.SetShared(op.DepartureFile, ca)
+		m.SetShared(op.DepartureFile, ca+"\n"+m.digestSettings())
 		m.SetShared("pve-root-ca.pem", ownCA)
 	}
 	for _, file := range []string{"priv/pve-root-ca.key", "priv/authkey.key", "priv/token.cfg", "pve-www.key"} {
 		m.SetShared(file, "")
 	}
 	return sh.takeQuickStep()
+}
+
+// digestSettings is record_departure of script/secrets.sh. The simulator's facts have a CA in place of its digest, so the
+// file has that on a line before.
+func (m *Machine) digestSettings() (digests string) {
+	for _, name := range sortedKeys(m.pve.files) {
+		if name == "pve-root-ca.pem" || strings.HasSuffix(name, ".cfg") {
+			digests += node.Hash([]byte(m.pve.files[name])) + "  " + name + "\n"
+		}
+	}
+	return digests
 }
 
 // opSavePmxcfsDatabase does not model the copy, which only the admin reads.

@@ -17,7 +17,7 @@ func (c *Connector) OpenArbiter(ctx context.Context, host node.PlanNode) (node.N
 	if err != nil {
 		return nil, nil, err
 	}
-	arbiter, err := node.DeviceMachineOf(n).LookAtArbiter(ctx)
+	arbiter, err := n.LookAtArbiter(ctx)
 	if err != nil {
 		_ = n.Close()
 		return nil, arbiter, node.WrapError(host.Name, err)
@@ -44,7 +44,7 @@ func ReadDeviceMembers(
 		return at >= 0 && v.Nodes[at].Facts != nil
 	})
 	seen, _ := remote.Collect(reached, func(name string) (*node.DeviceMember, error) {
-		return node.DeviceMachineOf(nodes[name]).LookAtMember(ctx, host, port)
+		return nodes[name].LookAtMember(ctx, host, port)
 	})
 	return seen
 }

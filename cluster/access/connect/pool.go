@@ -8,7 +8,6 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/node/remote"
 	"clusterctl/ssh"
 )
 
@@ -163,8 +162,8 @@ func (n *pooled) Close() error {
 
 // RunScript runs a script on the node. If that fails, the connection is not used again.
 func (n *pooled) RunScript(ctx context.Context, c ssh.Command) ([]byte, error) {
-	out, err := remote.Run(ctx, n.Node, c)
-	if err != nil && !errors.Is(err, remote.ErrNoShell) {
+	out, err := n.Node.RunScript(ctx, c)
+	if err != nil {
 		n.broken = true
 	}
 	return out, err

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/probe"
 	"clusterctl/cluster/node/script"
 )
@@ -33,7 +34,7 @@ var agentScript = script.Named("agent.sh")
 
 // StartAgent copies clusterctl to the node and starts it there as an agent. It leaves nothing
 // behind. An error says why there can be no agent.
-func (n surveyShell) StartAgent(ctx context.Context, p *Program) (*Agent, error) {
+func (p *Program) StartAgent(ctx context.Context, n node.Node) (*Agent, error) {
 	packed, err := PackProgram(ctx, p, n)
 	if err != nil {
 		return nil, err

@@ -13,38 +13,17 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/probe"
-	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
-// surveyor is a Node that a check can survey, and on which it can start an agent.
-type surveyor interface {
-	Survey(ctx context.Context, names []string) (*Survey, error)
-	StartAgent(ctx context.Context, p *Program) (*Agent, error)
-}
-
-// ProgramRunner is a Node with a shell that can also start a program beside it.
-type ProgramRunner interface {
-	node.Node
-	script.Shell
-	script.Programs
-}
-
-// surveyShell is the surveyor for a machine with a shell.
-type surveyShell struct{ ProgramRunner }
-
-func surveyorOf(n node.Node) surveyor {
-	if shell, ok := n.(ProgramRunner); ok {
-		return surveyShell{shell}
-	}
-	return n.(surveyor)
-}
+// AgentStarter starts the agent on a node, as Program.StartAgent does.
+type AgentStarter func(ctx context.Context, n node.Node) (*Agent, error)
 
 // Measure surveys the nodes and measures the network between them. Failed measurements
 // become findings. The error is only that of the context.
-func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Program) error {
+func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, start AgentStarter) error {
 	m := &measurement{
 		Check: c, agents: map[string]*Agent{}, bound: map[string]map[int]probe.Bound{},
 		reports: map[string]probe.Report{}, failed: map[string]error{},
@@ -55,7 +34,7 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 		reading.Go(func() {
 			limited, cancel := context.WithTimeoutCause(ctx, c.Time()+measureGrace, view.ErrSlow)
 			defer cancel()
-			s, err := surveyorOf(nodes[name]).Survey(limited, c.names)
+			s, err := readSurvey(limited, nodes[name], c.names)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -67,7 +46,7 @@ func (c *Check) Measure(ctx context.Context, nodes map[string]node.Node, p *Prog
 			c.AddSurvey(name, s)
 		})
 	}
-	m.run(ctx, nodes, p)
+	m.run(ctx, nodes, start)
 	reading.Wait()
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -108,14 +87,14 @@ func (m *measurement) aliveNodes() []string {
 	return lists.Filter(m.measured, func(n string) bool { return m.failed[n] == nil })
 }
 
-func (m *measurement) run(ctx context.Context, nodes map[string]node.Node, p *Program) {
+func (m *measurement) run(ctx context.Context, nodes map[string]node.Node, start AgentStarter) {
 	for _, name := range m.names {
 		if m.device != nil || slices.ContainsFunc(m.links, func(l checkLink) bool { return l.addrs[name].IsValid() && len(l.addrs) > 1 }) {
 			m.measured = append(m.measured, name)
 		}
 	}
 	m.eachAgent(m.measured, func(name string) error {
-		a, err := surveyorOf(nodes[name]).StartAgent(ctx, p)
+		a, err := start(ctx, nodes[name])
 		if err == nil {
 			m.mu.Lock()
 			defer m.mu.Unlock()

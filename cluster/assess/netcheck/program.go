@@ -15,7 +15,7 @@ import (
 	"sync"
 
 	"clusterctl/cluster/model/view"
-	"clusterctl/cluster/node/script"
+	"clusterctl/cluster/node"
 )
 
 // architectures has Go's name for what uname -sm prints on a node. The probe needs 64 bits.
@@ -82,7 +82,7 @@ func readNodeProgram(path, arch string) ([]byte, error) {
 }
 
 // PackProgram returns the gzipped program that runs on a node.
-func PackProgram(ctx context.Context, p *Program, n script.Programs) ([]byte, error) {
+func PackProgram(ctx context.Context, p *Program, n node.Node) ([]byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, measureGrace, view.ErrSlow)
 	defer cancel()
 	session, err := n.StartProgram(ctx, "exec uname -sm") // not in the node's shell, which may be busy

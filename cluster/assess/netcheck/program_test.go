@@ -13,14 +13,18 @@ import (
 	"testing"
 
 	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/node"
 	"clusterctl/ssh"
 )
 
 // platformNode is a node on which uname -sm prints this text.
-type platformNode string
+type platformNode struct {
+	node.Node
+	text string
+}
 
 func (n platformNode) StartProgram(ctx context.Context, _ string, _ ...string) (*ssh.Program, error) {
-	return ssh.Local("n1", false).Program(ctx, `exec echo "$1"`, string(n))
+	return ssh.Local("n1", false).Program(ctx, `exec echo "$1"`, n.text)
 }
 
 func TestANodeGetsTheProgramForItsPlatform(t *testing.T) {
@@ -47,7 +51,7 @@ func TestANodeGetsTheProgramForItsPlatform(t *testing.T) {
 		{"darwin", "Linux x86_64", "clusterctl-linux-amd64.gz is missing"},
 		{"linux", "FreeBSD amd64", `uname -sm reports "FreeBSD amd64"`},
 	} {
-		got, err := netcheck.PackProgram(t.Context(), netcheck.NewProgram(link, tt.goos, "amd64"), platformNode(tt.node))
+		got, err := netcheck.PackProgram(t.Context(), netcheck.NewProgram(link, tt.goos, "amd64"), platformNode{text: tt.node})
 		if err != nil {
 			got = []byte(err.Error())
 		} else if unpacked, err := gzip.NewReader(bytes.NewReader(got)); err == nil {

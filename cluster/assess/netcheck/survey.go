@@ -22,9 +22,9 @@ import (
 
 var surveyScript = script.Named("survey")
 
-// Survey reads what a check needs of a node besides its Facts. The node also resolves
+// readSurvey reads what a check needs of a node besides its Facts. The node also resolves
 // the names.
-func (n surveyShell) Survey(ctx context.Context, names []string) (*Survey, error) {
+func readSurvey(ctx context.Context, n node.Node, names []string) (*Survey, error) {
 	sec, err := remote.Read(ctx, n, ssh.Command{Script: surveyScript, Args: names})
 	if err != nil {
 		return nil, fmt.Errorf("failed to inspect the node: %w", err)

@@ -33,7 +33,7 @@ const (
 
 // checkPmxcfsRestart refuses a plan that stops pmxcfs on a node where it could not start again.
 func checkPmxcfsRestart(ctx context.Context, p *node.Plan, n node.Node, f *node.Facts) problem.Problems {
-	if f.PVE == nil || !remote.HasShell(n) {
+	if f.PVE == nil || n == nil {
 		return nil
 	}
 	stops := pmxcfsStops(p, f.Node)

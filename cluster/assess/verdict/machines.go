@@ -127,7 +127,7 @@ func ReadEach(
 	ctx context.Context, names []string, nodes map[string]node.Node, entry string,
 ) (map[string]map[string]node.Section, error) {
 	command := ssh.Command{Script: script.Named("upgrade-look"), Args: []string{entry}, Timeout: readTimeout}
-	return remote.Collect(remote.WithShell(names, nodes), func(name string) (remote.Sections, error) {
+	return remote.Collect(remote.Connected(names, nodes), func(name string) (remote.Sections, error) {
 		sec, err := remote.Read(ctx, nodes[name], command)
 		if err != nil {
 			return nil, node.WrapError(name, fmt.Errorf("failed to query packages and workloads: %w", err))

@@ -18,12 +18,11 @@ import (
 // arbiterAt is the simulator's arbiter with an address.
 type arbiterAt struct {
 	node.Node
-	node.DeviceMachine
 	address string
 }
 
 func (a arbiterAt) LookAtArbiter(ctx context.Context) (*node.Arbiter, error) {
-	q, err := a.DeviceMachine.LookAtArbiter(ctx)
+	q, err := a.Node.LookAtArbiter(ctx)
 	if err == nil {
 		q.Facts.Addrs = []netip.Prefix{netip.MustParsePrefix(a.address + "/24")}
 		q.Clusters = nil // only its address can tell whether it is the arbiter
@@ -45,7 +44,7 @@ func TestADeviceKeepsItsAddressIfTheFileNamesItsHost(t *testing.T) {
 		dial := func(ctx context.Context, target node.PlanNode) (node.Node, error) {
 			n, err := w.Admin.Connect(ctx, target)
 			if err == nil && target.Name == "q1" {
-				n = arbiterAt{n, node.DeviceMachineOf(n), tt.hostHas}
+				n = arbiterAt{n, tt.hostHas}
 			}
 			return n, err
 		}

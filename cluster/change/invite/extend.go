@@ -36,7 +36,7 @@ func Extend(ctx context.Context, v *view.View, joined []string, nodes map[string
 		if others := slices.DeleteFunc(open[i], func(i Invitation) bool { return i.ID == spent }); len(others) > 0 {
 			err = extendFrom(ctx, host, others, joined, nodes)
 		}
-		if err != nil && (host.Facts.HostsInvitations || !errors.Is(err, remote.ErrNoShell)) {
+		if err != nil && (host.Facts.HostsInvitations || !errors.Is(err, remote.ErrNotConnected)) {
 			ps.Add(problem.CodeLogin, host.Name, howto.Step("Create new invitations", howto.Tool("invite")),
 				"pending invitations on this node may no longer work: %v", err)
 		}

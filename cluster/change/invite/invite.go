@@ -211,14 +211,10 @@ func (i *Invitation) equip(ctx context.Context, host node.Node, others []login, 
 	if err != nil {
 		return err
 	}
-	runner, ok := host.(netcheck.ProgramRunner)
-	if !ok {
-		return remote.ErrNoShell
-	}
 	if _, err := runInvite(ctx, host, nil, "begin", i.ID, i.expiry()); err != nil {
 		return err
 	}
-	if err := i.copyProgram(ctx, runner, p); err != nil {
+	if err := i.copyProgram(ctx, host, p); err != nil {
 		return err
 	}
 	for _, file := range []struct{ name, text string }{
@@ -253,7 +249,7 @@ func (i *Invitation) checkHost(ctx context.Context, host node.Node) error {
 }
 
 // copyProgram copies clusterctl to the host.
-func (i *Invitation) copyProgram(ctx context.Context, host netcheck.ProgramRunner, p *netcheck.Program) error {
+func (i *Invitation) copyProgram(ctx context.Context, host node.Node, p *netcheck.Program) error {
 	packed, err := netcheck.PackProgram(ctx, p, host)
 	if err != nil {
 		return err

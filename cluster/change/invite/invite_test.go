@@ -1,12 +1,15 @@
 package invite_test
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"testing"
 
 	"clusterctl/cluster/change/invite"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
 )
 
 // A line joins only the machine that it is for. How that machine was reached does not get into the journal, since nobody else
@@ -40,9 +43,15 @@ func TestCheckGuest(t *testing.T) {
 	}
 }
 
+// failingNode fails every script.
+type failingNode struct{ node.Node }
+
+func (failingNode) RunScript(context.Context, ssh.Command) ([]byte, error) {
+	return nil, errors.New("exit status 1")
+}
+
 func TestEveryNodeThatKeepsAnInvitationIsNamed(t *testing.T) {
-	type withoutShell struct{ node.Node }
-	err := invite.End(t.Context(), &invite.Invitation{Host: "n1"}, map[string]node.Node{"n1": withoutShell{}, "n2": withoutShell{}})
+	err := invite.End(t.Context(), &invite.Invitation{Host: "n1"}, map[string]node.Node{"n1": failingNode{}, "n2": failingNode{}})
 	if ps := problem.ProblemsOf(err); !ps.Mentions("n1", "n2") {
 		t.Errorf("got %v", ps)
 	}

@@ -72,7 +72,7 @@ func (d *Device) IsOfGuest() bool { return d.Master != "" && nic.IsOfGuest(d.Nam
 
 // ReadAll reads the networks of all nodes, in the order of the view.
 func ReadAll(ctx context.Context, v *view.View, nodes map[string]node.Node) []Host {
-	hosts := remote.CollectAll(remote.WithShell(v.Names(), nodes), func(name string) Host {
+	hosts := remote.CollectAll(remote.Connected(v.Names(), nodes), func(name string) Host {
 		return readNetwork(ctx, name, v.Node(name).Facts, nodes[name])
 	})
 	all := make([]Host, len(v.Nodes))

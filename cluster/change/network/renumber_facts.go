@@ -65,7 +65,7 @@ func ReadRenumberFacts(ctx context.Context, s Renumbering, v *view.View, nodes m
 			facts.Networks[i].Err = nil
 		}
 	}
-	facts.Uses = remote.CollectAll(remote.WithShell(v.Names(), nodes), func(name string) AddressUses {
+	facts.Uses = remote.CollectAll(remote.Connected(v.Names(), nodes), func(name string) AddressUses {
 		out, err := remote.Run(ctx, nodes[name], ssh.Command{Script: script.Named("address-uses")})
 		uses := ParseAddressUses(out)
 		uses.err = cmp.Or(err, uses.err)

@@ -141,9 +141,9 @@ func SurveyNames(ctx context.Context, s RenameSpec, v *view.View, nodes map[stri
 	return survey, err
 }
 
-// runNameScript runs a function of script/rename_look.sh on a node. It returns nil if the node has no shell.
+// runNameScript runs a function of script/rename_look.sh on a node. It returns nil if the node is not connected.
 func runNameScript(ctx context.Context, n node.Node, args []string) (map[string]node.Section, error) {
-	if !remote.HasShell(n) {
+	if n == nil {
 		return nil, nil
 	}
 

@@ -65,7 +65,7 @@ func ForDevice(v *view.View, nodes map[string]node.Node, arbiter *node.Facts, ho
 // Read asks all machines at once for their packages and firewalls.
 func (ms Machines) Read(ctx context.Context) error {
 	return node.Each(ms.all, func(m *bareMachine) (err error) {
-		m.equipment, err = node.PreparedMachineOf(m.node).Equipment(ctx, slices.Concat(m.packages, m.extras))
+		m.equipment, err = m.node.Equipment(ctx, slices.Concat(m.packages, m.extras))
 		return node.WrapError(m.facts.Node, err)
 	})
 }

@@ -15,8 +15,8 @@ import (
 func PlanOpenPorts(ctx context.Context, v *view.View, nodes map[string]node.Node, names []string) (*node.Plan, error) {
 	p, conf := v.NewPlan(), v.EffectiveConfig()
 	p.Quorum = v.UnchangedQuorum(conf)
-	for _, name := range remote.WithShell(names, nodes) {
-		equipment, err := node.PreparedMachineOf(nodes[name]).Equipment(ctx, nil)
+	for _, name := range remote.Connected(names, nodes) {
+		equipment, err := nodes[name].Equipment(ctx, nil)
 		if err != nil {
 			return nil, node.WrapError(name, err)
 		}

@@ -3,7 +3,6 @@ package upgrade
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -81,15 +80,11 @@ func membersLeftOn(v *view.View, chosen []*view.Node) problem.Problems {
 // Arm makes a node keep the deadline without clusterctl. It takes no lock, and does not wait for a script that runs there.
 // It reports whether the node had a timer already.
 func (d Deadline) Arm(ctx context.Context, n node.Node) (hasJoined bool, err error) {
-	host, ok := n.(script.Programs)
-	if !ok {
-		return false, errors.New("cannot run the power-off timer on this node")
-	}
 	ctx, cancel := context.WithTimeout(ctx, armLimit)
 	defer cancel()
 	turn := strconv.Itoa(int(d.Turn / time.Second))
 	args := []string{"arm_poweroff", secondsUntil(d.TakeOver), secondsUntil(d.ShutDown), secondsUntil(d.Force), turn}
-	p, err := host.StartProgram(ctx, script.Change("poweroff.sh"), append(args, d.Order.Words()...)...)
+	p, err := n.StartProgram(ctx, script.Change("poweroff.sh"), append(args, d.Order.Words()...)...)
 	if err != nil {
 		return false, fmt.Errorf("failed to start the power-off timer: %w", err)
 	}

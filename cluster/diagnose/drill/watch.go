@@ -47,7 +47,7 @@ func (d *Drill) NewWatch(ctx context.Context, nodes map[string]node.Node) *Watch
 
 func readBootIDs(ctx context.Context, v *view.View, nodes map[string]node.Node) map[string]string {
 	command := ssh.Command{Script: script.Named("read_file.sh"), Args: []string{"/proc/sys/kernel/random/boot_id"}}
-	return remote.CollectAll(remote.WithShell(v.Names(), nodes), func(name string) string {
+	return remote.CollectAll(remote.Connected(v.Names(), nodes), func(name string) string {
 		out, _ := remote.Run(ctx, nodes[name], command) // without an id, only Pacemaker's history shows a reset
 		return strings.TrimSpace(string(out))
 	})

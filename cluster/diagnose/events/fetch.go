@@ -46,8 +46,8 @@ func (q query) fetch(ctx context.Context, n *view.Node, conn node.Node, skew tim
 	switch {
 	case n.Facts == nil:
 		f.err = n.Err
-	case !remote.HasShell(conn):
-		f.err = remote.ErrNoShell
+	case conn == nil:
+		f.err = remote.ErrNotConnected
 	default:
 		f.err = f.read(ctx)
 	}

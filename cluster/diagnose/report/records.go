@@ -51,7 +51,7 @@ func ReadRecords(ctx context.Context, nodes map[string]node.Node) (map[string]Re
 }
 
 func readVersions(ctx context.Context, n node.Node) (Records, error) {
-	if !remote.HasShell(n) {
+	if n == nil {
 		return Records{}, nil
 	}
 	sections, err := remote.Read(ctx, n, ssh.Command{Script: script.Named("versions"), Args: packageNames})

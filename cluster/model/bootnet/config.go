@@ -58,7 +58,7 @@ func Read(ctx context.Context, machines []view.Node, nodes map[string]node.Node)
 			names = append(names, n.Name)
 		}
 	}
-	return remote.CollectAll(remote.WithShell(names, nodes), func(name string) Config {
+	return remote.CollectAll(remote.Connected(names, nodes), func(name string) Config {
 		sec, err := remote.Read(ctx, nodes[name], ssh.Command{Script: script.Named("boot-network"), Args: []string{"look_at_boot_network"}})
 		if err != nil {
 			return Config{err: err}

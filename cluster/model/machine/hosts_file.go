@@ -21,7 +21,7 @@ type HostsFiles map[string][]byte
 
 // ReadHostsFiles reads /etc/hosts on the nodes that were reached.
 func ReadHostsFiles(ctx context.Context, v *view.View, nodes map[string]node.Node) (HostsFiles, error) {
-	return remote.Collect(remote.WithShell(v.Names(), nodes), func(name string) ([]byte, error) {
+	return remote.Collect(remote.Connected(v.Names(), nodes), func(name string) ([]byte, error) {
 		text, err := remote.Run(ctx, nodes[name], ssh.Command{Script: script.Named("read_file.sh"), Args: []string{hosts.Path}})
 		if err != nil {
 			return nil, &problem.NodeError{Node: name, Code: problem.CodeFacts, Err: fmt.Errorf("cannot read %s: %w", hosts.Path, err)}

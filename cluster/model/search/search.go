@@ -49,7 +49,7 @@ func Run(ctx context.Context, q Query, nodes map[string]node.Node) Result {
 	if len(q) == 0 {
 		return r
 	}
-	names := remote.WithShell(slices.Sorted(maps.Keys(nodes)), nodes)
+	names := remote.Connected(slices.Sorted(maps.Keys(nodes)), nodes)
 	answers := remote.CollectAll(names, func(name string) answer {
 		a, err := searchNode(ctx, q, name, nodes[name])
 		a.err = err

@@ -8,17 +8,11 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// packetSender is a connection to a node that can send test packets.
-type packetSender interface {
-	SendTestPackets(ctx context.Context, packets []node.TestPacket) (map[string]string, error)
-}
-
 // IsCutOff reports whether it is certain that no packet of corosync passes from one node to another, on any link.
 // The test needs the ports of the second node, so corosync must be stopped there. from may be nil.
 func IsCutOff(ctx context.Context, conf corosyncconf.Config, from node.Node, to node.ID) bool {
-	sender, canSend := from.(packetSender)
 	i := slices.IndexFunc(conf.Nodes, func(n corosyncconf.Node) bool { return n.ID == to })
-	if !canSend || i < 0 {
+	if from == nil || i < 0 {
 		return false
 	}
 
@@ -33,7 +27,7 @@ func IsCutOff(ctx context.Context, conf corosyncconf.Config, from node.Node, to 
 		})
 	}
 
-	answers, err := sender.SendTestPackets(ctx, packets)
+	answers, err := from.SendTestPackets(ctx, packets)
 	for _, packet := range packets {
 		if answer := answers[packet.AnswerKey()]; answer == "there" || answer == "silent" || answer == "" {
 			return false

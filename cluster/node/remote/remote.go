@@ -7,35 +7,27 @@ import (
 	"sync"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/node/script"
 	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
-// ErrNoShell is the error for a node that cannot run scripts: one that is not connected, or is simulated.
-var ErrNoShell = errors.New("the connection does not support shell commands")
+// ErrNotConnected is the error for a nil node.
+var ErrNotConnected = errors.New("the node is not connected")
 
 // Sections is the answer of a script, by the name of the section.
 type Sections = map[string]node.Section
 
-// HasShell reports whether a node can run scripts. n may be nil.
-func HasShell(n node.Node) bool {
-	_, hasShell := n.(script.Shell)
-	return hasShell
+// Connected returns those of the names that have a node.
+func Connected(names []string, nodes map[string]node.Node) []string {
+	return lists.Filter(names, func(name string) bool { return nodes[name] != nil })
 }
 
-// WithShell returns those of the names whose nodes can run scripts.
-func WithShell(names []string, nodes map[string]node.Node) []string {
-	return lists.Filter(names, func(name string) bool { return HasShell(nodes[name]) })
-}
-
-// Run runs a script and returns what it prints. It fails if the script does.
+// Run runs a script and returns what it prints. It fails if the script does, or if n is nil.
 func Run(ctx context.Context, n node.Node, c ssh.Command) ([]byte, error) {
-	shell, hasShell := n.(script.Shell)
-	if !hasShell {
-		return nil, ErrNoShell
+	if n == nil {
+		return nil, ErrNotConnected
 	}
-	return shell.RunScript(ctx, c)
+	return n.RunScript(ctx, c)
 }
 
 // Read runs a script and parses its answer. The error may quote a malformed answer, so use Run for one that has secrets.

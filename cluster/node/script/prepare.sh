@@ -33,7 +33,7 @@ run_with_name() {
   run_quietly "$1" "${words[@]}" || return 1
 }
 
-# run_commands (COUNT WORD...)...: runs commands until one fails. It is for PreparedMachine.RunCommands.
+# run_commands (COUNT WORD...)...: runs commands until one fails.
 run_commands() {
   while [ $# -gt 0 ]; do
     run_quietly "${@:2:$1}" || return

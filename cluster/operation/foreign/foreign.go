@@ -384,3 +384,6 @@ func (r Result) AcceptedOn(name string) (accepted []op.AcceptedFile) {
 	}
 	return accepted
 }
+
+// isText reports whether the whole content is known. A NUL byte cuts Text short.
+func isText(c op.FileContent) bool { return node.Hash(c.Text) == c.Hash }

@@ -82,8 +82,8 @@ func RuntimeOf(ctx context.Context, n node.Node) (*node.Runtime, error) {
 // everything if the timeouts of the cluster are not known yet. It also does so if the node sees
 // no other member, because then corosync may hang, be stopped or run with the package's file.
 func (s *Session) VotesOf(ctx context.Context, n node.Node) (*node.Runtime, error) {
-	if reader, ok := n.(node.VotesReader); ok && s.knowsTimeouts.Load() {
-		status, err := reader.Votes(ctx)
+	if s.knowsTimeouts.Load() {
+		status, err := n.Votes(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -28,6 +28,9 @@ func (n withoutN3) Runtime(ctx context.Context) (*node.Runtime, error) {
 	return &seen, nil
 }
 
+// Votes has no members, so the executor asks Runtime.
+func (withoutN3) Votes(context.Context) (quorum.Status, error) { return quorum.Status{}, nil }
+
 // waitingLines keeps what a run says that it waits for.
 type waitingLines struct {
 	mu    sync.Mutex

@@ -76,7 +76,8 @@ func TestPacemakerStartsOnlyOnANodeThatHasJoinedTheOthers(t *testing.T) {
 		{name: "the other nodes are stopped, and it has no quorum", nodes: 3, before: func(w world) { stopAllUnits(w, "n1", "n3") }},
 		{name: "the other node was switched off before", nodes: 2, before: func(w world) { w.Lose("n1") }},
 		{name: "it is in the majority", nodes: 3, before: func(w world) { cutOff(w, "n3") }},
-		{name: "it is cut off, and has quorum", nodes: 2, before: func(w world) { cutOff(w, "n2") }, refusal: "cannot see n1"},
+		{name: "it is cut off, and would have quorum", nodes: 2, before: func(w world) { cutOff(w, "n2") }, refusal: "n1 cannot reach it"},
+		{name: "it is cut off as it starts, and has quorum", nodes: 2, midway: func(w world) { cutOff(w, "n2") }, refusal: "cannot see n1"},
 		{name: "it is cut off, and has no quorum", nodes: 3, before: func(w world) { cutOff(w, "n2") }, refusal: "cannot see n1, n3"},
 		{name: "the other node goes silent", nodes: 2, midway: func(w world) { w.Die("n1") }, refusal: "n1, which may still be running"},
 	} {

@@ -44,7 +44,6 @@ func moveDatabase(s *crm.State) {
 // pacedNode has a pacemaker that reports what look returns.
 type pacedNode struct {
 	node.Node
-	node.PacemakerReader
 	look func() node.PacemakerLook
 }
 

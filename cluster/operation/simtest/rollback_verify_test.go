@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/quorum"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/clustertest/dryrun"
 )
@@ -198,12 +199,18 @@ func (n *stallingNode) Runtime(ctx context.Context) (*node.Runtime, error) {
 	return n.Node.Runtime(ctx)
 }
 
+// Votes has no members, so the executor asks Runtime.
+func (*stallingNode) Votes(context.Context) (quorum.Status, error) { return quorum.Status{}, nil }
+
 // muteNode has a corosync whose tools time out.
 type muteNode struct{ node.Node }
 
 func (muteNode) Runtime(context.Context) (*node.Runtime, error) {
 	return &node.Runtime{Err: errors.New("corosync-quorumtool -s prints nothing")}, nil
 }
+
+// Votes has no members, so the executor asks Runtime.
+func (muteNode) Votes(context.Context) (quorum.Status, error) { return quorum.Status{}, nil }
 
 func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)

@@ -20,6 +20,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/quorum"
+	"clusterctl/ssh"
 	"clusterctl/test/tally"
 )
 
@@ -186,11 +187,21 @@ func (n stageNode) Journal(context.Context, string) (*node.Entry, error) {
 	return new(n.journals[n.name]), nil
 }
 
+func (stageNode) ReadFiles(context.Context, string, []string) (op.JournalFiles, error) {
+	return nil, nil
+}
+
+// RunScript finds no file that an update has kept.
+func (stageNode) RunScript(context.Context, ssh.Command) ([]byte, error) { return nil, nil }
+
 func (n stageNode) Runtime(context.Context) (*node.Runtime, error) {
 	members := []quorum.Member{{NodeID: 1, Votes: 1}, {NodeID: 2, Votes: 1}}
 	id := map[string]node.ID{"n1": 1, "n2": 2}[n.name]
 	return &node.Runtime{Quorum: quorum.Status{NodeID: id, Quorate: true, Expected: 2, Total: 2, Quorum: 1, Members: members}}, nil
 }
+
+// Votes has no members, so the executor asks Runtime.
+func (stageNode) Votes(context.Context) (quorum.Status, error) { return quorum.Status{}, nil }
 
 func (n stageNode) SimulatePacemaker(context.Context, []crm.Phase) ([]*crm.State, error) {
 	return nil, errors.ErrUnsupported

@@ -110,6 +110,9 @@ func (n illNode) Runtime(ctx context.Context) (*node.Runtime, error) {
 	return n.distort(r), err
 }
 
+// Votes has no members, so the executor asks Runtime.
+func (illNode) Votes(context.Context) (quorum.Status, error) { return quorum.Status{}, nil }
+
 func (n illNode) Preconditions(ctx context.Context) (*node.Facts, error) { return n.Facts(ctx, nil) }
 
 func (n illNode) Facts(ctx context.Context, names []string) (*node.Facts, error) {

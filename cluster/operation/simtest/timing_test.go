@@ -33,6 +33,9 @@ func (n *slowNode) Runtime(ctx context.Context) (*node.Runtime, error) {
 	return &slow, nil
 }
 
+// Votes has no members, so the executor asks Runtime.
+func (*slowNode) Votes(context.Context) (quorum.Status, error) { return quorum.Status{}, nil }
+
 // The deadline of a plan is for the usual timeouts. A cluster whose own ones are
 // longer gets the time that it needs.
 func TestMembersWithALongTokenAreWaitedForLonger(t *testing.T) {

@@ -135,11 +135,10 @@ func (p *pacemaker) askPacemaker(ctx context.Context, dc string) (from string, b
 		}
 
 		n, err := p.Node(ctx, name)
-		reader, canAsk := n.(node.PacemakerReader)
-		if err != nil || !canAsk {
+		if err != nil {
 			continue
 		}
-		snap, err := reader.LookAtPacemaker(ctx, dc)
+		snap, err := n.LookAtPacemaker(ctx, dc)
 		if node.LostConnection(err) {
 			p.DropNode(name)
 		}

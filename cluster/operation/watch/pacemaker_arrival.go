@@ -155,13 +155,9 @@ func (p *pacemaker) awaitJoinedAndIdle(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	reader, canAsk := n.(node.PacemakerReader)
-	if !canAsk {
-		return nil
-	}
 
 	wait := crm.Wait{Nodes: []node.ID{runtime.Quorum.NodeID}, IgnoresIncidents: true, IfRunning: true}
-	return p.awaitIdle(ctx, name, reader, wait, op.TimeLimit(op.AwaitIdle(wait)))
+	return p.awaitIdle(ctx, name, n, wait, op.TimeLimit(op.AwaitIdle(wait)))
 }
 
 // checkArrival returns an error if a service was interrupted because it has failed on a node that came into service.

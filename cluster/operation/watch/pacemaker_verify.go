@@ -41,10 +41,10 @@ func (p *pacemaker) compare(ctx context.Context, all *verify.Comparison) {
 // askIfIdle returns the state that a node has reported. After a new failure it asks the DC
 // whether it is idle, because until then it may still recover the resource.
 func (p *pacemaker) askIfIdle(ctx context.Context, name string, s *crm.State, id node.ID) node.PacemakerLook {
-	reader, canAsk := p.Connection(name).(node.PacemakerReader)
-	canAskDC := canAsk && s.Member(id).Name == s.DC
+	n := p.Connection(name)
+	canAskDC := n != nil && s.Member(id).Name == s.DC
 	if canAskDC && len(p.Entry.Plan.Pacemaker.NewFailures(s)) > 0 {
-		look, err := reader.LookAtPacemaker(ctx, s.DC)
+		look, err := n.LookAtPacemaker(ctx, s.DC)
 		if err == nil && look.State != nil && look.State.DC == s.DC {
 			return look
 		}

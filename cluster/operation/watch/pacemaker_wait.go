@@ -31,7 +31,7 @@ const (
 // awaitIdle waits until the nodes of w have joined and Pacemaker is idle. It asks the DC only after it
 // has seen them join, because the DC is also idle before that.
 func (p *pacemaker) awaitIdle(
-	ctx context.Context, name string, reader node.PacemakerReader, w crm.Wait, limit time.Duration,
+	ctx context.Context, name string, reader node.Node, w crm.Wait, limit time.Duration,
 ) error {
 	began := time.Now()
 	wait := &idleWait{pacemaker: p, name: name, wait: w, busyAt: time.Now()}
@@ -173,9 +173,8 @@ func (w *idleWait) judgeIdleState(state *crm.State, down []string) (isOver bool,
 // awaitPacemakerFor does the waiting for ops that begin with op.AwaitIdle. The Op is sent afterwards,
 // so its note in the journal means that Pacemaker was idle.
 func (p *pacemaker) awaitPacemakerFor(ctx context.Context, n node.Node, ops []node.Op, limit time.Duration) error {
-	reader, canAsk := n.(node.PacemakerReader)
 	beginsWithWait := len(ops) > 0 && op.Means(op.AwaitsIdle, ops[0])
-	if !canAsk || !beginsWithWait {
+	if !beginsWithWait {
 		return nil
 	}
 
@@ -183,7 +182,7 @@ func (p *pacemaker) awaitPacemakerFor(ctx context.Context, n node.Node, ops []no
 	if err != nil {
 		return err
 	}
-	return p.awaitIdle(ctx, n.Name(), reader, wait, limit)
+	return p.awaitIdle(ctx, n.Name(), n, wait, limit)
 }
 
 // checkIncidents returns an error for the incidents that end a wait at once. down lists the services
@@ -326,7 +325,7 @@ func (p *pacemaker) watchStop(ctx context.Context, step node.Step) (end func(err
 // stopWatcher is the state of one call of watchStop.
 type stopWatcher struct {
 	pacemaker *pacemaker
-	witness   node.PacemakerReader
+	witness   node.Node
 	wait      crm.Wait
 	explain   func(awaited string)
 
@@ -366,7 +365,7 @@ func (w *stopWatcher) awaitFencing(ctx context.Context) {
 
 // findWitness returns a node on which pacemaker keeps running during a step, and the wait that
 // follows the step there. The node is nil if the plan has no such wait.
-func (p *pacemaker) findWitness(ctx context.Context, step node.Step) (node.PacemakerReader, crm.Wait) {
+func (p *pacemaker) findWitness(ctx context.Context, step node.Step) (node.Node, crm.Wait) {
 	steps := p.Entry.Plan.Steps
 	next := slices.IndexFunc(steps, func(s node.Step) bool { return s.ID == step.ID }) + 1
 	if next == len(steps) || !op.Means(op.AwaitsIdle, steps[next].Do.Ops...) {
@@ -375,8 +374,7 @@ func (p *pacemaker) findWitness(ctx context.Context, step node.Step) (node.Pacem
 	wait, _ := op.WaitOf(steps[next].Do.Ops[0]) // the next step reports an error
 	for _, name := range lists.Without(steps[next].Do.Nodes, step.Do.Nodes) {
 		if n, err := p.Node(ctx, name); err == nil {
-			reader, _ := n.(node.PacemakerReader)
-			return reader, wait
+			return n, wait
 		}
 	}
 	return nil, wait

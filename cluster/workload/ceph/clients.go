@@ -27,7 +27,7 @@ type clients map[string]client
 
 // findClients tries on all nodes whether Ceph answers.
 func findClients(ctx context.Context, nodes map[string]node.Node) clients {
-	return remote.CollectAll(remote.WithShell(slices.Collect(maps.Keys(nodes)), nodes), func(name string) client {
+	return remote.CollectAll(remote.Connected(slices.Collect(maps.Keys(nodes)), nodes), func(name string) client {
 		c := client{conn: nodes[name]}
 		if sec, err := c.readSections(ctx, "look_at_access"); err != nil {
 			c.fault = err.Error()

@@ -48,7 +48,7 @@ func WarnOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, node
 // readForRemoval runs look_at_removal on those of the nodes that were reached. A node that fails has no sections: the plan
 // cannot do without it, and so reports that.
 func readForRemoval(ctx context.Context, names []string, nodes map[string]node.Node, args ...string) map[string]remote.Sections {
-	return remote.CollectAll(remote.WithShell(names, nodes), func(name string) remote.Sections {
+	return remote.CollectAll(remote.Connected(names, nodes), func(name string) remote.Sections {
 		sec, _ := client{conn: nodes[name]}.readSections(ctx, "look_at_removal", args...)
 		return sec
 	})

@@ -9,7 +9,6 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
-	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker/failover"
 	"clusterctl/corosyncconf"
@@ -144,7 +143,7 @@ func (x *examiner) include(arriving []*view.Node, known *crm.State, nodes map[st
 
 	for _, n := range arriving {
 		x.members = append(x.members, n)
-		if remote.HasShell(nodes[n.Name]) {
+		if nodes[n.Name] != nil {
 			x.shells[n.Name] = nodes[n.Name]
 		}
 	}

@@ -57,7 +57,7 @@ func newExaminer(v *view.View, nodes map[string]node.Node) *examiner {
 			continue
 		}
 		x.members = append(x.members, n)
-		if remote.HasShell(nodes[n.Name]) {
+		if nodes[n.Name] != nil {
 			x.shells[n.Name] = nodes[n.Name]
 		}
 	}
@@ -71,7 +71,7 @@ type examiner struct {
 	Examination
 	on      *view.Node
 	members []*view.Node
-	shells  map[string]node.Node // the members that can run scripts
+	shells  map[string]node.Node // the members that are connected
 	input   [][]byte             // the standard input of each script
 }
 

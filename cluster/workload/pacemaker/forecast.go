@@ -2,13 +2,13 @@ package pacemaker
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker/failover"
@@ -85,7 +85,7 @@ func forecastStops(ctx context.Context, v *view.View, stops []risk.Stop, nodes m
 // simulation has the present state, and then that after each phase.
 type simulation struct {
 	on     *view.Node
-	reader node.PacemakerReader
+	reader node.Node
 	phases []crm.Phase
 	states []*crm.State
 
@@ -94,12 +94,11 @@ type simulation struct {
 }
 
 func simulatePhases(ctx context.Context, on *view.Node, n node.Node, phases []crm.Phase) (*simulation, error) {
-	reader, canSimulate := n.(node.PacemakerReader)
-	if !canSimulate {
-		return nil, errors.New("cannot run crm_simulate over this connection")
+	if n == nil {
+		return nil, remote.ErrNotConnected
 	}
-	states, err := reader.SimulatePacemaker(ctx, phases)
-	return &simulation{on: on, reader: reader, phases: phases, states: states}, err
+	states, err := n.SimulatePacemaker(ctx, phases)
+	return &simulation{on: on, reader: n, phases: phases, states: states}, err
 }
 
 // checkTargets asks the scheduler again if one of its starts would fail. Without a second answer, that resource stays down.

@@ -102,13 +102,13 @@ func (h Handover) questions() []question {
 	return all
 }
 
-// takeInventories asks machines at once. It leaves out those that have no shell.
+// takeInventories asks machines at once. It leaves out those that are not connected.
 func takeInventories(
 	ctx context.Context, function string, machines []*node.Facts, nodes map[string]node.Node, ask func(*node.Facts) []question,
 ) ([]inventory, error) {
 	all := make([]inventory, len(machines))
 	err := node.Each(machines, func(f *node.Facts) error {
-		if !remote.HasShell(nodes[f.Node]) {
+		if nodes[f.Node] == nil {
 			return nil
 		}
 		questions, args := ask(f), []string{function}
@@ -181,7 +181,7 @@ func Packages(
 		return nil, nil, nil
 	}
 	member = members[i]
-	if !remote.HasShell(nodes[member.Node]) {
+	if nodes[member.Node] == nil {
 		return member, nil, nil
 	}
 	packages, err = readPackages(ctx, nodes[member.Node])

@@ -176,7 +176,7 @@ func compareDatabase(ownReplica, clusterReplica pmxcfs.Replica, hostname string,
 // WhatARestartRisks says what a node may lose if its stopped pmxcfs joins the others. It is "" if that is nothing.
 func (all Comparisons) WhatARestartRisks(name string) string {
 	switch c := all[name]; {
-	case c.err != nil && !errors.Is(c.err, remote.ErrNoShell):
+	case c.err != nil && !errors.Is(c.err, remote.ErrNotConnected):
 		return "failed to compare the node's pmxcfs database with the cluster's: " + c.err.Error()
 	case len(c.settings) > 0:
 		return "the node has settings that are missing from the cluster's /etc/pve: " + c.settings.String()

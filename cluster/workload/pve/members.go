@@ -53,7 +53,7 @@ const memberLimit = 3 * time.Minute
 
 // ExamineMembers asks the nodes of Proxmox VE, and has them log in to each other. Elsewhere it asks nobody.
 func ExamineMembers(ctx context.Context, v *view.View, nodes map[string]node.Node) Members {
-	names := lists.Filter(remote.WithShell(v.Names(), nodes), func(name string) bool {
+	names := lists.Filter(remote.Connected(v.Names(), nodes), func(name string) bool {
 		f := v.Node(name).Facts
 		return f != nil && f.PVE != nil && f.PVE.Mounted && f.UID == 0
 	})

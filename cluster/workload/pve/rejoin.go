@@ -31,7 +31,7 @@ func CheckRejoin(ctx context.Context, v *view.View, p *node.Plan, acts []node.Ac
 	for _, n := range slices.Concat(v.Nodes, v.Parked) {
 		isInSync := source != nil && v.StateOf(&n) == view.Member && !mayHaveDiverged(&n)
 		switch {
-		case !n.IsRead() || n.Facts.PVE == nil || isInSync || !remote.HasShell(nodes[n.Name]):
+		case !n.IsRead() || n.Facts.PVE == nil || isInSync || nodes[n.Name] == nil:
 		case letsRejoin(v, p, acts, &n):
 			rejoining = append(rejoining, &n)
 		case view.IsActive(&n) && !mayHaveDiverged(&n):
@@ -171,7 +171,7 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 // addUncompared ignores a stopped pmxcfs whose own database is unusable, because that cannot reach the other nodes.
 func addUncompared(ps *problem.Problems, n *view.Node, err error, isOwnUnusable bool) {
 	isHarmless := isOwnUnusable && !n.Facts.PVE.Mounted
-	if !isHarmless && !errors.Is(err, remote.ErrNoShell) {
+	if !isHarmless && !errors.Is(err, remote.ErrNotConnected) {
 		ps.AddHarm(problem.CodeDiverged, []string{n.Name}, n.Name, howto.Step("Check that sqlite3 is installed and that /run has free space"),
 			"cannot tell whether the node's /etc/pve would replace the cluster's, or has guests that it would lose: %v", err)
 	}

@@ -5,9 +5,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/ssh"
+	"clusterctl/test/nodetest"
 )
 
 // machines are all that the Client can connect to.
@@ -77,4 +82,40 @@ func (n recordedNode) Facts(context.Context, []string) (*node.Facts, error) {
 
 func (n recordedNode) Blobs(context.Context, string) (map[string][]byte, error) {
 	return nil, errors.New("a view does not have the files of the journal")
+}
+
+func (n recordedNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
+	if slices.Contains(c.Args, "print_pve") {
+		return printDatabase(n.facts.PVE), nil
+	}
+	return nodetest.SoundAnswer(c)
+}
+
+// printDatabase returns the pmxcfs database as far as the facts show it. The configurations of guests are empty.
+func printDatabase(p *node.PVE) []byte {
+	rows := fmt.Appendf(nil, "%x|\n", "nodes/")
+	if p.Conf.Exists {
+		rows = fmt.Appendf(rows, "%x|%x\n", "corosync.conf", p.Conf.Hash)
+	}
+	for name, text := range p.Files {
+		rows = fmt.Appendf(rows, "%x|%x\n", name, text)
+	}
+	for home, files := range p.Homes {
+		for _, file := range files {
+			rows = fmt.Appendf(rows, "%x|\n", "nodes/"+home+"/"+file)
+		}
+	}
+	return rows
+}
+
+func (n recordedNode) SendTestPackets(_ context.Context, packets []node.TestPacket) (map[string]string, error) {
+	answers := map[string]string{}
+	for _, packet := range packets {
+		answers[packet.AnswerKey()] = "there"
+	}
+	return answers, nil
+}
+
+func (n recordedNode) SimulatePacemaker(context.Context, []crm.Phase) ([]*crm.State, error) {
+	return nil, errors.New("a view does not have Pacemaker's scheduler")
 }

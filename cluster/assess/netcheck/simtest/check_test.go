@@ -21,6 +21,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/probe"
 	"clusterctl/cluster/problem"
+	"clusterctl/ssh"
 	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
 )
@@ -260,7 +261,7 @@ func TestASlowCopyTakesNothingFromTheMeasurement(t *testing.T) {
 			}}
 		}
 		c := measuredCheck(spec, clustertest.ThreeMachines(), nil, nil)
-		if err := c.Measure(t.Context(), nodes, nil); err != nil {
+		if err := c.Measure(t.Context(), nodes, startAgent); err != nil {
 			t.Fatal(err)
 		}
 		for _, p := range c.Result().Findings {
@@ -278,7 +279,7 @@ func TestASingleNodeIsLookedAt(t *testing.T) {
 	spec.Nodes, _ = machine.ParseNodes([]string{"n1"})
 	c := measuredCheck(spec, clustertest.ThreeMachines()[:1], nil, nil)
 	n1 := &measuredNode{Says: looks(1, looking("meminfo", "MemAvailable: 100000 kB\n"))}
-	if err := c.Measure(t.Context(), map[string]node.Node{"n1": n1}, nil); err != nil {
+	if err := c.Measure(t.Context(), map[string]node.Node{"n1": n1}, startAgent); err != nil {
 		t.Fatal(err)
 	}
 	if ps := c.Result().Findings; len(ps) != 1 || ps[0].Code != problem.CodeMemory {
@@ -308,7 +309,7 @@ func TestABrokenNodeIsNamedByACheck(t *testing.T) {
 				nodes[fmt.Sprintf("n%d", i+1)] = &measuredNode{Start: func() (io.Reader, io.WriteCloser) { return scriptedAgent(0, `[{"Link":0,"Port":5405}]`, report) }}
 			}
 			c := measuredCheck(spec, clustertest.ThreeMachines(), nil, nil)
-			if err := c.Measure(t.Context(), nodes, nil); err != nil {
+			if err := c.Measure(t.Context(), nodes, startAgent); err != nil {
 				t.Fatal(err)
 			}
 			f := c.Result()
@@ -466,7 +467,7 @@ func TestACheckMeasuresTheWayToTheArbiter(t *testing.T) {
 				}}
 			}
 			c := netcheck.OfCluster(netcheck.Spec{Quick: true}, w.View(t))
-			if err := c.Measure(t.Context(), nodes, nil); err != nil {
+			if err := c.Measure(t.Context(), nodes, startAgent); err != nil {
 				t.Fatal(err)
 			}
 			f := c.Result()
@@ -514,13 +515,12 @@ type measuredNode struct {
 	Says  string
 }
 
-func (n *measuredNode) Survey(context.Context, []string) (*netcheck.Survey, error) {
-	sec, err := node.ParseSections([]byte(nothingFound + n.Says))
-	return netcheck.ParseSurvey(sec), err
+func (n *measuredNode) RunScript(context.Context, ssh.Command) ([]byte, error) {
+	return []byte(nothingFound + n.Says), nil
 }
 
-func (n *measuredNode) StartAgent(context.Context, *netcheck.Program) (*netcheck.Agent, error) {
-	out, in := n.Start()
+func startAgent(_ context.Context, n node.Node) (*netcheck.Agent, error) {
+	out, in := n.(*measuredNode).Start()
 	return &netcheck.Agent{Agent: probe.NewAgent(out, in), Session: in}, nil
 }
 

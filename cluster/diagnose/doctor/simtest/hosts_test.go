@@ -140,7 +140,7 @@ type pathsNode struct {
 
 func (n pathsNode) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 	if c.Script != script.Named("paths") {
-		return nil, remote.ErrNoShell
+		return nil, remote.ErrNotConnected
 	}
 	return []byte(n.answer), nil
 }

@@ -21,9 +21,14 @@ import (
 // records are the answers of a node. One that is "!" has timed out, and one that begins with "-" is a no.
 type records map[string]string
 
-func (r records) RunScript(context.Context, ssh.Command) ([]byte, error) {
+type recordedNode struct {
+	node.Node
+	records records
+}
+
+func (n recordedNode) RunScript(context.Context, ssh.Command) ([]byte, error) {
 	answer := nodetest.Section("end", 0, "")
-	for name, text := range r {
+	for name, text := range n.records {
 		status := map[string]int{"!": 124}[text]
 		if reason, isNo := strings.CutPrefix(text, "-"); isNo && name != "filter" {
 			status, text = 1, reason
@@ -31,11 +36,6 @@ func (r records) RunScript(context.Context, ssh.Command) ([]byte, error) {
 		answer += nodetest.Section(name, status, text)
 	}
 	return []byte(answer), nil
-}
-
-type recordedNode struct {
-	node.Node
-	records
 }
 
 // scene is a cluster of three nodes that loses n1.

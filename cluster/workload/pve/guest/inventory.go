@@ -108,7 +108,7 @@ func readInventory(ctx context.Context, v *view.View, nodes map[string]node.Node
 	if !v.IsPVE() {
 		return nil, nil
 	}
-	names := lists.Filter(remote.WithShell(v.Names(), nodes), func(name string) bool {
+	names := lists.Filter(remote.Connected(v.Names(), nodes), func(name string) bool {
 		f := v.Node(name).Facts
 		return f != nil && f.PVE != nil
 	})

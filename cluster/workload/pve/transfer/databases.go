@@ -120,7 +120,7 @@ func readOwnDatabases(ctx context.Context, machines []*node.Facts, nodes map[str
 	for i, f := range machines {
 		if err := failures[i]; err == nil {
 			d.own[f.Node] = databases[i]
-		} else if !errors.Is(err, remote.ErrNoShell) {
+		} else if !errors.Is(err, remote.ErrNotConnected) {
 			d.unread[f.Node] = err
 		}
 	}

@@ -164,7 +164,7 @@ func (d Databases) canTransfer(ps *problem.Problems, j *view.Joining, f *node.Fa
 			"--keep-guests requires a standalone node, but %s exists", node.PVEConfPath)
 	case !isRead:
 		ps.Add(problem.CodeGuests, f.Node, howto.Step("Check that sqlite3 is installed and that /run has free space"),
-			"cannot compare the node's guests with the cluster's: %v", cmp.Or(d.unread[f.Node], remote.ErrNoShell))
+			"cannot compare the node's guests with the cluster's: %v", cmp.Or(d.unread[f.Node], remote.ErrNotConnected))
 	}
 	return isRead
 }
