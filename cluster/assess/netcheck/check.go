@@ -247,31 +247,11 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 			}
 			l.addrs[f.Node] = a
 			if c.transport == "udp" {
-				l.group = multicastGroup(conf, number, a)
+				l.group = conf.MulticastGroup(number, a) // before the cluster has a name, any group will do
 			}
 		}
 		c.links = append(c.links, l)
 	}
-}
-
-// multicastGroup is the multicast group of a link: the one in the configuration, or the one
-// that corosync derives from the cluster's name (totemconfig.c:get_cluster_mcast_addr).
-// Before the cluster has a name, any group is good enough for the check.
-func multicastGroup(conf corosyncconf.Config, link int, a netip.Addr) netip.Addr {
-	for _, i := range conf.Interfaces {
-		if g, err := netip.ParseAddr(i.McastAddr); err == nil && i.Number == link {
-			return g
-		}
-	}
-	id := uint16(0)
-	for _, b := range []byte(conf.Totem.ClusterName) {
-		id = id<<1 + uint16(b)
-	}
-	id += uint16(link)
-	if a.Is4() {
-		return netip.AddrFrom4([4]byte{239, 192, byte(id >> 8), byte(id % 0xff)})
-	}
-	return netip.AddrFrom16([16]byte{0: 0xff, 1: 0x15, 14: byte(id >> 8), 15: byte(id)})
 }
 
 // Numbers of probes for each peer, and limits to what a node has to send. Together they are

@@ -1,10 +1,12 @@
-package netcheck
+package netcheck_test
 
 import (
 	"testing"
 
+	"clusterctl/cluster/assess/netcheck"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/test/clustertest"
 	"clusterctl/test/nodetest"
 )
 
@@ -14,9 +16,8 @@ func TestAToolThatFailedIsAWarning(t *testing.T) {
 		nodetest.Section("storage", 127, ""): 1, nodetest.Section("datacenter", 137, ""): 1, nodetest.Section("filter", 124, ""): 1,
 	} {
 		sec, err := node.ParseSections([]byte(nodetest.EmptySections(nodetest.SurveySections+" end") + section))
-		c := Check{names: []string{"n1"}, surveys: map[string]*Survey{"n1": ParseSurvey(sec)}}
 		var found problem.Problems
-		c.findDevices(&found)
+		netcheck.CheckLinkDevices(&found, clustertest.Running(t, 1, 1, nil).View(t), map[string]*netcheck.Survey{"n1": netcheck.ParseSurvey(sec)})
 		if err != nil || len(found) != want {
 			t.Errorf("%q: %v, %v", section, found, err)
 		}

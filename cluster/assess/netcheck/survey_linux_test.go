@@ -1,4 +1,4 @@
-package netcheck
+package netcheck_test
 
 import (
 	"os"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"clusterctl/cluster/assess/netcheck"
+	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/script"
 	"clusterctl/test/nodetest"
@@ -37,7 +39,13 @@ func TestBondsAreFoundInFilesThatAreSourced(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := map[string]string{"bond0": "802.3ad", "bond1": "balance-rr", "bond2": "balance-xor"}
-	if diff := cmp.Diff(want, ParseSurvey(sec).bondModes); diff != "" {
+	got := map[string]string{}
+	for _, i := range netcheck.ParseSurvey(sec).WithSources.Interfaces() {
+		if mode := i.Value("bond-mode"); mode != "" {
+			got[i.Name] = ifupdown.BondMode(mode)
+		}
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "bad")); err == nil {

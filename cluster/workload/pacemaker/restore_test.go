@@ -1,4 +1,4 @@
-package pacemaker
+package pacemaker_test
 
 import (
 	"fmt"
@@ -6,7 +6,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster/format/backupfile"
-	"clusterctl/cluster/problem"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/workload/pacemaker"
+	"clusterctl/corosyncconf"
 )
 
 func TestARestoreNamesTheSettingsThatItLeavesOut(t *testing.T) {
@@ -16,9 +19,10 @@ func TestARestoreNamesTheSettingsThatItLeavesOut(t *testing.T) {
 	} {
 		a := &backupfile.Archive{Files: map[string][]byte{"nodes/n2/etc/default/pacemaker": []byte(text)}}
 		a.Nodes = []backupfile.Node{{Name: "n1"}, {Name: "n2"}}
-		var ps problem.Problems
-		if noteAfterRestore(&ps, a, nil); strings.Contains(fmt.Sprint(ps), "/etc/default/pacemaker is in the backup") != isNamed {
-			t.Errorf("%q: %v", text, ps)
+		a.Conf, _ = corosyncconf.Parse(node.ConfPath, nil)
+		p := &node.Plan{}
+		if pacemaker.RestoreSteps(p, a, &view.Joining{}, nil); strings.Contains(fmt.Sprint(p.Notes), "/etc/default/pacemaker is in the backup") != isNamed {
+			t.Errorf("%q: %v", text, p.Notes)
 		}
 	}
 }

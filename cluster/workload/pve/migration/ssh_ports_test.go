@@ -1,4 +1,4 @@
-package migration
+package migration_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/ssh"
 )
 
@@ -64,7 +65,7 @@ func TestAJoinWarnsOfTheWrongSSHPort(t *testing.T) {
 				"n2": newSSHMachine(t, "10.0.0.2", tt.listening[1], tt.dialled[1]),
 			}
 			var ps problem.Problems
-			WarnOfSSHPorts(t.Context(), &ps, nil, machines, nodes)
+			migration.WarnOfSSHPorts(t.Context(), &ps, nil, machines, nodes)
 
 			var got []string
 			for _, p := range ps {

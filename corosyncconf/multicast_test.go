@@ -1,4 +1,4 @@
-package netcheck
+package corosyncconf_test
 
 import (
 	"net/netip"
@@ -19,7 +19,7 @@ func TestTheMulticastGroupIsCorosyncs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := multicastGroup(conf.Config(), 0, netip.MustParseAddr(tt.addr)); got.String() != tt.want {
+		if got := conf.Config().MulticastGroup(0, netip.MustParseAddr(tt.addr)); got.String() != tt.want {
 			t.Errorf("%q: %s, want %s", tt.conf, got, tt.want)
 		}
 	}
