@@ -107,7 +107,7 @@ test-sim: ## the fixed sample of the simulator's schedules that CI runs
 	$(GO) test -vet=off ./test/sim -timeout 30m -run 'TestRandomSchedules|TestRandomWalks|TestAdviceOf|AfterASplit|TestSweep|BrokenStates|TestEverySingleFault|TestReleasedJournals' \
 		-args -seeds 1000 -walks 500 -every-split 3 -every 397 -journals 1 -every-case 601 -every-broken 7 $(SIM_FLAGS)
 	$(GO) test -vet=off ./cluster/assess/verdict -run TestEveryCommandObeysOKToStop -args -clusters 300
-	$(GO) test -vet=off ./cluster/votes/quorumcheck/simtest -args -every-case 7
+	$(GO) test -vet=off ./cluster/votes/quorumcheck -args -every-case 7
 
 # Data races in what works on many nodes at once; a few minutes. The tests of ssh mostly wait, so they begin first.
 race: ## some unit tests with the race detector
@@ -132,7 +132,7 @@ sim: ## many schedules of faults in the simulator
 	$(GO) test ./test/sim -run 'TestRandomSchedules|TestEverySingleFault' -v -count=1 -timeout 0 -args -seeds $(SEEDS) -whole
 	$(GO) test ./test/sim -run 'TestRandomWalks|TestAdviceOf|AfterASplit' -v -count=1 -timeout 0 -args -walks $(WALKS) -every-split 1
 	$(GO) test ./test/sim -run 'Sweep|BrokenStates' -v -count=1 -timeout 0 -args -every-case 1 -every-broken 1
-	$(GO) test ./cluster/votes/quorumcheck/simtest -v -count=1 -timeout 0 -args -every-case 1
+	$(GO) test ./cluster/votes/quorumcheck -v -count=1 -timeout 0 -args -every-case 1
 	$(GO) test ./test/sim -run 'TestForecastsEqualTheNextView|TestApplyConvergesUnderFaults' -count=1 -timeout 0 -args -pairs $(PAIRS)
 	$(GO) test ./cluster/assess/verdict -run TestEveryCommandObeysOKToStop -count=1 -timeout 0 -args -clusters $(CLUSTERS)
 	$(GO) test ./test/sim -run TestWhatIfEqualsTheOutcome -v -count=1 -timeout 0 -args -forecasts $(CLUSTERS)

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"clusterctl/cluster/format/crm"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/workload/pacemaker"
-	"clusterctl/test/clustertest"
 )
 
 // fixedScheduler forecasts the same states for every request.
@@ -23,7 +23,7 @@ func (s fixedScheduler) SimulatePacemaker(context.Context, []crm.Phase) ([]*crm.
 }
 
 func TestRemediesForAStrandedResourceAreAlternatives(t *testing.T) {
-	v := clustertest.WithPacemaker(t, 3, 3).View(t)
+	v := (*view.View)(withResources(t, unchanged))
 	before := *v.Node("n1").Facts.Pacemaker
 	before.Nodes = slices.Clone(before.Nodes)
 	before.Nodes[1].Standby, before.Nodes[2].Standby = true, true

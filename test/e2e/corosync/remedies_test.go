@@ -167,7 +167,7 @@ func wellAgain(s *site.Site) {
 
 // Whoever runs the commands that clusterctl prints ends with a healthy cluster,
 // or with a sentence that names what only a person can do. Situations that need no
-// real nodes are in cluster/diagnose/doctor/simtest/fix_test.go. Two clusters in one lab take turns.
+// real nodes are in cluster/diagnose/doctor/fix_test.go. Two clusters in one lab take turns.
 // They keep two processors busy, so no other test runs beside this one.
 //
 //suite:containers 35s short
