@@ -23,7 +23,7 @@ func (c *Client) testReach(ctx context.Context, t *Task, nodes map[string]node.N
 	}
 
 	end := c.start("test connectivity between the nodes")
-	ps := t.Plan.CheckConnectivity(ctx, t.View, t.Facts, nodes)
+	ps := t.Plan.CheckConnectivity(ctx, append(t.View.ReachedFacts(), t.Facts...), nodes)
 	err := ps.Err()
 	end(err)
 	if err != nil {

@@ -24,7 +24,7 @@ func FuzzParseFacts(f *testing.F) {
 	f.Add(nodetest.Section("quorum", 0, "Quorum information\n------------------\nNodes: 1\n") + nodetest.Section("links", 0, "Local node ID 1, transport knet\n") +
 		nodetest.Section("cmap", 0, "totem.version (u32) = 2\n") + nodetest.Section("end", 0, ""))
 	f.Fuzz(func(t *testing.T, out string) {
-		facts, err := node.ParseFacts("n1", []byte(out), time.Time{}, time.Time{})
+		facts, err := new(node.AnswerCache).ParseFacts("n1", []byte(out), time.Time{}, time.Time{})
 		if err != nil {
 			return
 		}

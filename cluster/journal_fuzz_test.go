@@ -20,7 +20,7 @@ func FuzzJournal(f *testing.F) {
 	f.Add("{", "\n")
 	f.Fuzz(func(t *testing.T, entry, log string) {
 		answer := fmt.Sprintf("op:%s 0 %d\n%s\nlog:%s 0 %d\n%s\nend 0 0\n\n", clustertest.OpID, len(entry), entry, clustertest.OpID, len(log), log)
-		facts, err := node.ParseFacts("n1", []byte(answer), time.Now(), time.Now())
+		facts, err := new(node.AnswerCache).ParseFacts("n1", []byte(answer), time.Now(), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,13 +9,14 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/format/nic"
 )
 
 // IsRingAddress reports whether a ring address stands for the node's address a.
 // The ring address may be an IP address or a name.
 func (f *Facts) IsRingAddress(ring string, a netip.Addr) bool {
-	return AddressKey(ring) == a.String() || slices.Contains(f.Resolved[ring], a)
+	return hosts.Key(ring) == a.String() || slices.Contains(f.Resolved[ring], a)
 }
 
 // usedAddress is the address that corosync on a machine uses for a member on a link.

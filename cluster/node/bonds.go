@@ -7,12 +7,8 @@ import (
 	"strings"
 
 	"clusterctl/cluster/format/ifupdown"
-	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 )
-
-// BondsScript reads the bonds of a node for FindBondFaults. It follows SectionsScript.
-var BondsScript = script.Named("bonds.sh")
 
 // BondFault says why a bond has less redundancy or bandwidth than its ports promise.
 type BondFault struct {
@@ -21,7 +17,7 @@ type BondFault struct {
 	Remedy  string
 }
 
-// FindBondFaults reads the sections of BondsScript, and returns the faults in the order of the bonds.
+// FindBondFaults reads the sections of script/bonds.sh, and returns the faults in the order of the bonds.
 // With the sections of script/doctor.sh, it also finds the ports of the interfaces file that a bond lacks.
 func FindBondFaults(sec map[string]Section) []BondFault {
 	// Unchecked: these are files of the kernel. Reading fails only for a bond that is gone, or a port that the bond calls down.

@@ -19,7 +19,7 @@ func TestACipherIsValidIfTheNodesCorosyncListsIt(t *testing.T) {
 		answer := nodetest.Section("corosync", 0, "Corosync Cluster Engine, version '3.1.10'\n"+listed) +
 			nodetest.Section("conf", 0, "totem {\nversion: 2\ncrypto_cipher: aes256-ctr\ncrypto_hash: sha256\n}\n") +
 			nodetest.Section("end", 0, "")
-		f, err := node.ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
+		f, err := new(node.AnswerCache).ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/script"
 	"clusterctl/quorum"
@@ -90,7 +91,6 @@ type Arbiter struct {
 // ArbiterClient is a node that is connected to corosync-qnetd.
 type ArbiterClient struct {
 	Address string // without the port
-	Vote    string // ACK if the node has the vote
 }
 
 func (n *shellNode) readDeviceSections(ctx context.Context, args ...string) (map[string]Section, error) {
@@ -217,30 +217,20 @@ func ParseClients(text string) map[string]map[ID]ArbiterClient {
 		line = strings.TrimSpace(line)
 		label, value, _ := strings.Cut(line, ":")
 		value = strings.TrimSpace(value)
-		var number uint64
 		switch {
 		case strings.HasPrefix(line, `Cluster "`) && strings.HasSuffix(line, `":`):
 			nodes = map[ID]ArbiterClient{}
 			clusters[strings.TrimSuffix(strings.TrimPrefix(line, `Cluster "`), `":`)] = nodes
 		case nodes == nil:
 		case strings.HasPrefix(label, "Node ID ") && value == "":
-			number, _ = strconv.ParseUint(strings.TrimPrefix(label, "Node ID "), 10, 32)
+			number, _ := strconv.ParseUint(strings.TrimPrefix(label, "Node ID "), 10, 32)
 			id = ID(number)
 			nodes[id] = ArbiterClient{}
 		case label == "Client address":
 			if i := strings.LastIndex(value, ":"); i >= 0 {
 				value = value[:i]
 			}
-			client := nodes[id]
-			client.Address = AddressKey(strings.TrimPrefix(strings.Trim(value, "[]"), "::ffff:"))
-			nodes[id] = client
-		case label == "Vote": // "No change (ACK)": in brackets is what counts
-			client := nodes[id]
-			client.Vote = value
-			if _, last, ok := strings.Cut(value, "("); ok {
-				client.Vote = strings.TrimSuffix(last, ")")
-			}
-			nodes[id] = client
+			nodes[id] = ArbiterClient{Address: hosts.Key(strings.TrimPrefix(strings.Trim(value, "[]"), "::ffff:"))}
 		}
 	}
 	return clusters

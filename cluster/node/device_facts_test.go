@@ -15,8 +15,8 @@ func TestTheArbiterListsTheNodesOfEachCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := map[string]map[node.ID]node.ArbiterClient{
-		"prod": {1: {Address: "10.99.10.11", Vote: "ACK"}, 2: {Address: "10.99.10.12", Vote: "ACK"}},
-		"test": {7: {Address: "fd00::7", Vote: "NACK"}},
+		"prod": {1: {Address: "10.99.10.11"}, 2: {Address: "10.99.10.12"}},
+		"test": {7: {Address: "fd00::7"}},
 	}
 	if diff := cmp.Diff(want, node.ParseClients(string(text))); diff != "" {
 		t.Error(diff)

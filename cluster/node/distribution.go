@@ -119,7 +119,3 @@ func PackageManagerOf(os string) string {
 	}
 	return ""
 }
-
-// IsPacemakerPackage reports whether a package has Pacemaker, its command line tools, or resource
-// agents or fence agents.
-func IsPacemakerPackage(name string) bool { return op.IsPacemakerPackage(name) }

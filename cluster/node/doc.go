@@ -17,10 +17,9 @@
 //	facts.go *_facts.go       what is read from a node, and its parsers
 //	identity.go               which node of a cluster a machine is
 //	plan.go                   plans as data
-//	op.go released.go         the public names of Ops, and the deprecated ones
+//	op.go                     the Ops of an act, and the files that they install
 //	managed.go                what a plan may do on a node
 //	postcondition.go          what a Postcondition still lacks, from what corosync reports
-//	quorum_without.go         whether members may stop: the votes that are left then
 //	journal.go                entries of the journal
 //	node.go shellnode.go      the interface Node, and a machine with a shell
 //	answer_cache.go           what the answers of many nodes share

@@ -20,7 +20,7 @@ func examined(t *testing.T, sections ...string) *node.Symptoms {
 		fmt.Fprintf(&b, "%s 0 %d\n%s\n", sections[i], len(sections[i+1]), sections[i+1])
 	}
 	b.WriteString("service 0 0\n\nend 0 0\n\n")
-	f, err := node.ParseFacts("n1", []byte(b.String()), time.Unix(0, 0), time.Unix(0, 0))
+	f, err := new(node.AnswerCache).ParseFacts("n1", []byte(b.String()), time.Unix(0, 0), time.Unix(0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +224,7 @@ func TestSymptomsOfAFirewall(t *testing.T) {
 }
 
 func TestNoSymptomsWithoutAnExamination(t *testing.T) {
-	f, err := node.ParseFacts("n1", []byte("end 0 0\n\n"), time.Unix(0, 0), time.Unix(0, 0))
+	f, err := new(node.AnswerCache).ParseFacts("n1", []byte("end 0 0\n\n"), time.Unix(0, 0), time.Unix(0, 0))
 	if err != nil || f.Symptoms != nil {
 		t.Errorf("%v, %v", f.Symptoms, err)
 	}

@@ -101,16 +101,6 @@ func (e *Equipment) MissingRepository() (what, command string) {
 	return e.Distribution.repository, e.Distribution.enable
 }
 
-// DownloadCommands returns the commands that download packages without installing them.
-func (d *Distribution) DownloadCommands(packages []string) [][]string {
-	return [][]string{append([]string{"download_packages", d.program}, packages...)}
-}
-
-// InstallCommand returns the command that installs packages.
-func (d *Distribution) InstallCommand(packages []string) []string {
-	return append([]string{"install_packages", d.program}, packages...)
-}
-
 // Program returns the name of the package manager.
 func (d *Distribution) Program() string { return d.program }
 

@@ -6,12 +6,14 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/ssh"
 	"clusterctl/test/nodetest"
 )
@@ -112,14 +114,15 @@ func TestEachDistributionIsPreparedWithItsOwnTools(t *testing.T) {
 		if what, command := e.MissingRepository(); what != "" {
 			fmt.Fprintf(&out, "  %-9s %s, by: %s\n", "needs", what, command)
 		}
-		write("download", e.Distribution.DownloadCommands([]string{"corosync"}))
-		write("install", [][]string{e.Distribution.InstallCommand([]string{"corosync"})})
+		write("download", callsOf("download_packages", op.DownloadPackages(e.Distribution.Program(), []string{"corosync"})))
+		write("install", callsOf("install_packages", op.InstallPackages(e.Distribution.Program(), []string{"corosync"})))
 		if c := e.OpenPorts(node.Ports{Network: netip.MustParsePrefix("10.0.0.0/24"), Protocol: "udp", From: 5404, To: 5412}); c != nil {
 			if err := planWith(c.Ops...).Check(); err != nil {
 				t.Errorf("%s: %v", b.name, err)
 			}
-			write("open", c.Do)
-			write("close", c.Undo)
+			write("open", callsOf("open_ports", c.Ops...))
+			slices.Reverse(c.Ops)
+			write("close", callsOf("close_ports", c.Ops...))
 		}
 	}
 	const golden = "testdata/prepare.txt"
@@ -152,6 +155,14 @@ func programsOf(t *testing.T, commands [][]string) [][]string {
 		programs = append(programs, strings.Split(strings.TrimSuffix(line, "\n"), "\t"))
 	}
 	return programs
+}
+
+// callsOf returns a call of a function of prepare.sh with the words of each Op.
+func callsOf(function string, ops ...op.Op) (calls [][]string) {
+	for _, o := range ops {
+		calls = append(calls, strings.Fields(function+" "+o.Name))
+	}
+	return calls
 }
 
 // unitRuns is a systemctl that knows only this unit.
@@ -202,7 +213,7 @@ func TestPortsAreOpenedInTheZoneOfTheNetwork(t *testing.T) {
 			e := equipment(t, bare{release: "ID=debian\nVERSION_ID=12\n", programs: firewalldWith(c.active, c.lasting)})
 			var got []string
 			if change := e.OpenPorts(node.Ports{Network: netip.MustParsePrefix("10.0.0.0/24"), Protocol: "udp", From: 5404, To: 5412}); change != nil {
-				for _, command := range programsOf(t, change.Do) {
+				for _, command := range programsOf(t, callsOf("open_ports", change.Ops...)) {
 					got = append(got, strings.Join(command[1:len(command)-1], " "))
 				}
 			}
@@ -240,7 +251,7 @@ func TestANewRuleComesBeforeTheAdminsDenyRule(t *testing.T) {
 				t.Fatal("the ports count as open")
 			}
 			var got []string
-			for _, command := range programsOf(t, append(change.Do, change.Undo...)) {
+			for _, command := range programsOf(t, append(callsOf("open_ports", change.Ops...), callsOf("close_ports", change.Ops...)...)) {
 				got = append(got, strings.Join(command, " "))
 			}
 			if diff := cmp.Diff([]string{c.do, c.undo}, got); diff != "" {

@@ -193,15 +193,9 @@ func factsArgs(names []string) []string {
 // cluster of 384 nodes, the facts of a node take less than 1 MB.
 const maxFacts = 32 << 20
 
-// ParseFacts makes Facts from what a node answers. The scripts ran between sent and
-// received, on the clock of this machine.
-func ParseFacts(node string, answer []byte, sent, received time.Time) (*Facts, error) {
-	return parseFacts(&AnswerCache{}, node, answer, sent, received)
-}
-
-// parseFacts makes Facts from the output of the facts scripts. The scripts ran
+// ParseFacts makes Facts from the output of the facts scripts. The scripts ran
 // between sent and received, on the clock of this machine.
-func parseFacts(a *AnswerCache, node string, out []byte, sent, received time.Time) (*Facts, error) {
+func (a *AnswerCache) ParseFacts(node string, out []byte, sent, received time.Time) (*Facts, error) {
 	// Unchecked: most sections are files that need not exist, and Preconditions asks for only a few. parseUnread notes the tools
 	// that have failed. Without df, a full disk shows when the journal is begun, before any change.
 	if len(out) > maxFacts {

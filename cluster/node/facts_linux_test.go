@@ -20,7 +20,7 @@ func TestPmxcfsWithoutNodesHasNoGuests(t *testing.T) {
 	dir := pmxcfs(t, map[string]string{"local": "", "jobs.cfg": ""})
 	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir, "$(</proc/mounts)", "' "+dir+" fuse'").Replace(node.SectionsScript + node.FactsScript)
 	none := map[string]string{"systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755"}
-	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", none, ""), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", none, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestRingAddressesThatAreNamesAreResolved(t *testing.T) {
 	}
 	script := strings.ReplaceAll(node.SectionsScript+node.FactsScript, node.ConfPath, conf)
 	commands := map[string]string{"systemctl": "", "ip": "", "corosync": "", "getent": "echo 10.0.0.9 STREAM $2"}
-	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", commands, ""), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", commands, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestTheLogOfCorosyncIsFoundInTheRootControlGroup(t *testing.T) {
 	script := node.SectionsScript + node.FactsScript + node.DoctorScript + "\nput end 0 ''"
 	commands := map[string]string{"ip": "", "corosync": "", "getent": "", "nft": "", "systemctl": `[[ $* != *ExecMainPID* ]] || echo 77`,
 		"journalctl": `[[ " $* " != *" + _COMM=corosync _PID=77 "* ]] || echo '1766280000.5 n1 corosync[77]: [MAIN  ] it says why'`}
-	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script, commands, ""), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, script, commands, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestTheNICsBelowEachAddressAreRead(t *testing.T) {
 	script := strings.ReplaceAll(node.SectionsScript+node.FactsScript, "/sys/class/net", devices)
 	commands := map[string]string{"systemctl": "", "corosync": "", "getent": "",
 		"ip": `printf '1: %s inet %s/24 scope global\n' lo 10.0.0.1 vmbr0 10.0.1.1 eno3.7 10.0.2.1 eno4 10.0.3.1`}
-	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", commands, ""), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", commands, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

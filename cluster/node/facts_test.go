@@ -20,7 +20,7 @@ func TestWhatAPlanReliesOnIsReadWithoutTheFile(t *testing.T) {
 		{"a file", nodetest.Section("conf", 0, "totem {\n}\n"), nodetest.Section("hashes", 0, hash+"  "+node.ConfPath+"\n"), hash},
 	} {
 		for _, read := range []string{tt.conf, ""} {
-			f, err := node.ParseFacts("n1", []byte(read+tt.hashes+nodetest.Section("key", 1, "")+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
+			f, err := new(node.AnswerCache).ParseFacts("n1", []byte(read+tt.hashes+nodetest.Section("key", 1, "")+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -34,7 +34,7 @@ func TestWhatAPlanReliesOnIsReadWithoutTheFile(t *testing.T) {
 func TestFeaturesOfCorosync(t *testing.T) {
 	const said = "Corosync Cluster Engine, version '3.1.11'\nCopyright (c) 2006-2021 Red Hat, Inc.\n\n" +
 		"Built-in features: dbus systemd enforce_encryption without_udpu\nAvailable crypto models: nss openssl\n"
-	f, err := node.ParseFacts("n1", []byte(nodetest.Section("corosync", 0, said)+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
+	f, err := new(node.AnswerCache).ParseFacts("n1", []byte(nodetest.Section("corosync", 0, said)+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestFactsThatCannotBeRead(t *testing.T) {
 		"no end":                      nodetest.Section("hostname", 0, "n1"),
 		"more than a node has to say": nodetest.Section("conf", 0, strings.Repeat("x", 33<<20)) + nodetest.Section("end", 0, ""),
 	} {
-		if _, err := node.ParseFacts("n1", []byte(out), time.Time{}, time.Time{}); err == nil || !strings.HasPrefix(err.Error(), "n1: ") {
+		if _, err := new(node.AnswerCache).ParseFacts("n1", []byte(out), time.Time{}, time.Time{}); err == nil || !strings.HasPrefix(err.Error(), "n1: ") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -32,11 +32,11 @@ func TestLegacyIptablesAreSeenBesideNft(t *testing.T) {
 	}
 	for network, want := range map[string]string{"10.0.0.0/24": "/etc/pve/local/host.fw", "fd00::/64": "ip6tables-legacy -I INPUT -p udp"} {
 		ports := node.Ports{Network: netip.MustParsePrefix(network), Protocol: "udp", From: 5405, To: 5412}
-		if f := e.BlockedBy(ports); f == nil || !strings.Contains(f.OpeningFor(5405, 5412, "").String(), want) {
+		if f := e.BlockedBy(ports); f == nil || !strings.Contains(f.OpeningFor(5405, 5412, "").HowTo().String(), want) {
 			t.Errorf("%s: want a remedy with %q for %v", network, want, f)
 		}
 		if c := e.OpenPorts(ports); c != nil {
-			t.Errorf("%s: %v", network, c.Do)
+			t.Errorf("%s: %v", network, c.Ops)
 		}
 	}
 }

@@ -76,10 +76,7 @@ func openingWith(byHand howto.Remedy, commands ...string) Opening {
 	return Opening{Commands: commands, ByHand: byHand}
 }
 
-// String is the opening as a remedy.
-func (o Opening) String() string { return o.HowTo().String() }
-
-// HowTo is String as a value.
+// HowTo returns the opening as a remedy.
 func (o Opening) HowTo() howto.Remedy {
 	if len(o.Commands) == 0 {
 		return o.ByHand

@@ -3,8 +3,6 @@ package node
 import (
 	"regexp"
 	"strings"
-
-	"clusterctl/cluster/format/hosts"
 )
 
 // HostOf returns the host in [user@]host[:port].
@@ -38,10 +36,6 @@ func IsHostname(hostname, name string) bool {
 // SameHost reports whether two names are equal, or one is the first label of
 // the other.
 func SameHost(a, b string) bool { return IsHostname(a, b) || IsHostname(b, a) }
-
-// AddressKey returns a text that is equal for two spellings of one IP address,
-// or of one name.
-func AddressKey(s string) string { return hosts.Key(s) }
 
 // SameLabel reports whether the first labels of two host names are equal.
 func SameLabel(a, b string) bool {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
@@ -129,7 +130,7 @@ func (id Identity) SharesNode(f *Facts, nameIsEnough bool) bool {
 			}
 			for _, ring := range n.Addrs {
 				for _, otherRing := range other.Addrs {
-					if AddressKey(ring) == AddressKey(otherRing) {
+					if hosts.Key(ring) == hosts.Key(otherRing) {
 						return true
 					}
 				}

@@ -58,3 +58,6 @@ func ParseLinkStats(out []byte) ([]LinkStat, error) {
 
 // For tests of what nodes remember.
 var ParseUsedIDs = parseUsedIDs
+
+// SectionsScript has the functions with which all scripts write their answers. BondsScript reads the bonds.
+var SectionsScript, BondsScript = script.Named("sections.sh"), script.Named("bonds.sh")

@@ -21,10 +21,6 @@ type Ports struct {
 	From, To int
 }
 
-// PacemakerPorts returns the TCP ports of pcsd, Pacemaker Remote and dlm. firewalld's service
-// high-availability has them too.
-func PacemakerPorts() []int { return op.PacemakerPorts() }
-
 // source returns where the packets come from, as nft and ufw show it: a single address has no length.
 func (p Ports) source() string {
 	if p.Network.IsSingleIP() {
@@ -35,10 +31,8 @@ func (p Ports) source() string {
 
 // Change is a change of a machine's firewall.
 type Change struct {
-	What        string
-	Ops         []Op       // each adds a rule
-	Do, Undo    [][]string // the same change and its rollback, as commands for run_commands in script/prepare.sh
-	CommitPoint string     // what Undo leaves as it is; "": nothing
+	What string
+	Ops  []Op // each adds a rule
 }
 
 // addRule adds a rule for the ports. See op.Firewall for place.
@@ -49,8 +43,6 @@ func (c *Change) addRule(firewall op.Firewall, p Ports, place ...string) {
 	}
 	rule := op.Rule{Firewall: firewall, Source: source, Protocol: p.Protocol, Ports: portRange(p.From, "-", p.To), Place: place}
 	c.Ops = append(c.Ops, op.OpenPorts(rule))
-	c.Do = append(c.Do, append([]string{"open_ports"}, rule.Args()...))
-	c.Undo = slices.Insert(c.Undo, 0, append([]string{"close_ports"}, rule.Args()...))
 }
 
 // addressFamily is the address family in the words of firewalld and nft.
@@ -165,7 +157,7 @@ func (f *firewalld) zoneFor(network netip.Prefix, device string) string {
 // letsThrough reports whether a zone lets packets to the ports through. The service
 // high-availability has all ports that prepare opens.
 func (z zone) letsThrough(p Ports, rule string) bool {
-	isInService := p.From >= 5403 && p.To <= 5412 || p.Protocol == "tcp" && slices.Contains(PacemakerPorts(), p.From)
+	isInService := p.From >= 5403 && p.To <= 5412 || p.Protocol == "tcp" && slices.Contains(op.PacemakerPorts(), p.From)
 	return z["target"] == "ACCEPT" || strings.Contains(z["rich rules"], rule) ||
 		slices.Contains(strings.Fields(z["services"]), "high-availability") && isInService
 }

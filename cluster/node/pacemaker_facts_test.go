@@ -23,7 +23,7 @@ func TestWhetherPacemakerFences(t *testing.T) {
 		{"it does not run", "", " false false"},
 	}
 	for _, tt := range tests {
-		f, err := node.ParseFacts("n1", []byte(tt.answer+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
+		f, err := new(node.AnswerCache).ParseFacts("n1", []byte(tt.answer+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +42,7 @@ func TestWhetherPacemakerReliesOnTheWatchdog(t *testing.T) {
 		with("10"): false, with("-1"): false, with("010s"): false, with("0"): true, with("0s"): true,
 		nodetest.Section("sbdfencing", 105, ""): true, nodetest.Section("sbdfencing", 124, ""): false, "": false,
 	} {
-		f, err := node.ParseFacts("n1", []byte(state+answer+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
+		f, err := new(node.AnswerCache).ParseFacts("n1", []byte(state+answer+nodetest.Section("end", 0, "")), time.Time{}, time.Time{})
 		if err != nil || f.NoWatchdogFencing != want {
 			t.Errorf("%q: want %t: %v", answer, want, err)
 		}

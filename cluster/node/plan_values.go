@@ -10,24 +10,6 @@ import (
 	"clusterctl/corosyncconf"
 )
 
-// ReloadTwice repeats every reload of the plan, forward and back. Each node
-// carries out the two reloads one after the other.
-//
-// Deprecated: the planners repeat a reload where that is needed.
-func (p *Plan) ReloadTwice() {
-	twice := func(a *Act) {
-		if i := slices.IndexFunc(a.Ops, func(o Op) bool { return o.Kind == op.KindReloadConf }); i >= 0 {
-			a.Ops = slices.Insert(slices.Clone(a.Ops), i, a.Ops[i])
-		}
-	}
-	for i := range p.Steps {
-		twice(&p.Steps[i].Do)
-		for j := range p.Steps[i].Undo {
-			twice(&p.Steps[i].Undo[j])
-		}
-	}
-}
-
 // CmapValue is the value that a key of corosync's cmap must have.
 type CmapValue struct {
 	Key    string `json:"key"`

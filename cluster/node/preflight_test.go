@@ -16,7 +16,7 @@ import (
 
 func factsOf(t *testing.T, sections ...string) *node.Facts {
 	t.Helper()
-	f, err := node.ParseFacts("n1", []byte(strings.Join(sections, "")+nodetest.Section("end", 0, "")), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", []byte(strings.Join(sections, "")+nodetest.Section("end", 0, "")), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

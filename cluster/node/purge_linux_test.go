@@ -42,7 +42,7 @@ func TestWhatNamesNodesIsRead(t *testing.T) {
 	}
 	script := strings.NewReplacer("/usr/bin/pmxcfs", "/bin/sh", "/etc/pve", dir, "$(</proc/mounts)", "' "+dir+" fuse'").Replace(node.SectionsScript + node.FactsScript)
 	none := map[string]string{"systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755"}
-	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", none, ""), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", none, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestPmxcfsThatHangsIsAskedOnce(t *testing.T) {
 		"systemctl": "", "ip": "", "corosync": "", "uname": "echo n1", "stat": "echo 755",
 		"timeout": `[ "$1" = -s ] || exit 0; shift 3; [ "$1" = stat ] && exec "$@"; echo "$*" >>"$ASKED"; exit 137`,
 	}
-	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput clock 0 \"$(wc -l <\"$ASKED\")\"; put end 0 ''", commands, ""), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, script+"\nput clock 0 \"$(wc -l <\"$ASKED\")\"; put end 0 ''", commands, ""), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ func TestFactsOfProxmoxVE(t *testing.T) {
 		nodetest.Section("pveconf", 0, conf) + nodetest.Section("pvedatacenter", 0, "keyboard: de\n\n") + nodetest.Section("pveguests", 2, "/etc/pve/nodes/n1/lxc:\n101.conf\n\n/etc/pve/nodes/n1/qemu-server:\n100.conf") +
 		nodetest.Section("pveca", 0, "certificate") +
 		nodetest.Section("pvemembers", 0, `{"nodename":"n1","version":4,"cluster":{"name":"prod","version":7,"nodes":2,"quorate":0},"nodelist":{"n2":{"id":2,"online":0},"n1":{"id":1,"online":1,"ip":"10.0.0.1"}}}`)
-	f, err := node.ParseFacts("n1", []byte(out+nodetest.Section("end", 0, "")), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", []byte(out+nodetest.Section("end", 0, "")), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestFactsOfProxmoxVE(t *testing.T) {
 	if diff := cmp.Diff(want, f.PVE); diff != "" {
 		t.Error(diff)
 	}
-	f, err = node.ParseFacts("n1", []byte(nodetest.Section("pve", 1, "")+nodetest.Section("end", 0, "")), time.Now(), time.Now())
+	f, err = new(node.AnswerCache).ParseFacts("n1", []byte(nodetest.Section("pve", 1, "")+nodetest.Section("end", 0, "")), time.Now(), time.Now())
 	if err != nil || f.PVE != nil {
 		t.Errorf("another node: %+v, %v", f.PVE, err)
 	}

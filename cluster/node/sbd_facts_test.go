@@ -21,7 +21,7 @@ func TestWhetherSBDHasADisk(t *testing.T) {
 		"SBD_OPTS=\"-d /dev/sdb\"\n":         true,
 	} {
 		answer := nodetest.Section("sbd", 0, settings) + nodetest.Section("end", 0, "")
-		f, err := node.ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
+		f, err := new(node.AnswerCache).ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}

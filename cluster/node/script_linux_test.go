@@ -28,7 +28,7 @@ func TestNamesAreResolvedAtTheSameTime(t *testing.T) {
 	script := node.SectionsScript + `resolve "$@"; resolve "$@"; asked=$(wc -l <"$ASKED"); put clock 0 "$asked.0"; put end 0 ''`
 	began := time.Now()
 	out := nodetest.RunScript(t, script, commands, names...)
-	f, err := node.ParseFacts("n1", out, began, time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", out, began, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestUnitsThatThereAreNot(t *testing.T) {
 	commands := map[string]string{
 		"ip": "", "corosync": "", "systemctl": `shift 3; for unit; do echo "Id=$unit"; echo LoadState=of-systemd; echo ActiveState=active; echo; done`,
 	}
-	f, err := node.ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", commands, "masked.service gone.service none.service"), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, script+"\nput end 0 ''", commands, "masked.service gone.service none.service"), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -155,7 +155,7 @@ func (n *shellNode) runFacts(ctx context.Context, code string, names []string) (
 func (n *shellNode) runFactsOnce(ctx context.Context, code string, names []string) (f *Facts, err error) {
 	c := ssh.Command{Script: code, Args: factsArgs(names)}
 	err = n.runLong(ctx, c, func(out []byte, sent, received time.Time) error {
-		f, err = parseFacts(n.answers, n.name, out, sent, received)
+		f, err = n.answers.ParseFacts(n.name, out, sent, received)
 		return err
 	})
 	if err != nil {
@@ -355,9 +355,6 @@ func RenameNode(n Node, name string) Node {
 	return n
 }
 
-// SectionsScript has the functions with which all scripts write their answers.
-var SectionsScript = script.Named("sections.sh")
-
 // These scripts run on all nodes at once. They are loaded here, so that all nodes share one text.
 var (
 	factsCall         = script.Named("facts")
@@ -366,8 +363,3 @@ var (
 	runtimeCall       = script.Named("runtime")
 	lockScript        = script.Named("lock.sh")
 )
-
-// Script returns one of the scripts that clusterctl runs on nodes, such as "invite.sh" or "facts". It panics if there is none.
-//
-// Deprecated: which scripts there are, and what they print, may change in any release.
-func Script(name string) string { return script.Named(name) }

@@ -47,20 +47,13 @@ func (n *shellNode) SendTestPackets(ctx context.Context, packets []TestPacket) (
 	return answers, nil
 }
 
-// membersReached is a cluster.View. It is an interface because this package cannot import
-// package cluster.
-type membersReached interface{ ReachedFacts() []*Facts }
-
 // CheckConnectivity tests whether the nodes reach each other on every link, on the port that corosync
-// will use. It runs before a plan that starts nodes is carried out. members is the View of
-// the cluster that the nodes are added to, or nil.
+// will use. It runs before a plan that starts nodes is carried out. facts are those of the
+// members and of the new nodes.
 //
 // The test takes one round trip, and some seconds more if a path is silent. A certain fault
 // is an error, a likely one a warning. clusterctl check measures how good a path is.
-func (p *Plan) CheckConnectivity(ctx context.Context, members membersReached, facts []*Facts, nodes map[string]Node) problem.Problems {
-	if members != nil {
-		facts = append(members.ReachedFacts(), facts...)
-	}
+func (p *Plan) CheckConnectivity(ctx context.Context, facts []*Facts, nodes map[string]Node) problem.Problems {
 	conf := p.newestConf()
 	if conf == nil {
 		return nil

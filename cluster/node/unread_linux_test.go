@@ -46,7 +46,7 @@ func readFakeNodeAs(t *testing.T, uid, tool, stub string) (*node.Facts, error) {
 	tools[tool] = stub
 
 	answer := nodetest.RunScript(t, "tool_limit=50\n"+moved.Replace(script.Named("facts")), tools, "corosync.service")
-	return node.ParseFacts("n1", answer, time.Now(), time.Now())
+	return new(node.AnswerCache).ParseFacts("n1", answer, time.Now(), time.Now())
 }
 
 func TestAFailedToolMakesOnlyItsPartUnknown(t *testing.T) {
@@ -99,7 +99,7 @@ func TestAFailedReadOfPmxcfsIsNoMissingFile(t *testing.T) {
 	for message, isKnown := range map[string]bool{"No such file or directory": true, "Input/output error": false} {
 		tools := map[string]string{"stat": "echo 755", "cat": "", "ls": "", "sha256sum": `echo "sha256sum: $1: ` + message + `" >&2; exit 1`}
 		code := "tool_limit=50\n" + node.SectionsScript + script.Named("facts_pve.sh") + "put_pmxcfs; put end 0 ''"
-		f, err := node.ParseFacts("n1", nodetest.RunScript(t, code, tools), time.Now(), time.Now())
+		f, err := new(node.AnswerCache).ParseFacts("n1", nodetest.RunScript(t, code, tools), time.Now(), time.Now())
 		if err != nil || f.Knows(node.PartPmxcfs) != isKnown {
 			t.Errorf("%s: %v, %v", message, f.Unread(), err)
 		}

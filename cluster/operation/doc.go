@@ -23,7 +23,8 @@
 // The other files have the details and special cases that these three call by name:
 //
 //	run_lock.go run_journal.go  locks and journals
-//	run_guard.go want.go        the checks before a step, and the wait for its effect
+//	run_guard.go                the checks before a step
+//	postcondition.go            the wait for its effect
 //	run_*.go                    steps of particular kinds
 //	rollback_quorum.go          the checks that keep a rollback from costing quorum
 //	rollback_lost_nodes.go      nodes that do not answer

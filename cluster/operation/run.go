@@ -32,9 +32,6 @@ type Executor struct {
 	// Grace is how long a rollback waits for a lost node, and at its end for members, links
 	// and quorum to return. The start of Pacemaker waits as long for its node to join. 0 means 30 s.
 	Grace time.Duration
-	// Patience is how long Resume and Undo wait for locks that the interrupted run
-	// still holds. 0 means 45 s, which is longer than a shell waits for its client.
-	Patience time.Duration
 	// Hook runs the admin's own check for a node, at the moment that Step.Hook names. It may be nil.
 	Hook func(ctx context.Context, moment, node string) error
 	// Recheck judges the cluster again for a step with StopToRecheck or Compares, or for one that migrates

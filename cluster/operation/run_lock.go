@@ -38,13 +38,16 @@ func (r *run) lock(ctx context.Context) error {
 	return node.Each(names[1:], take)
 }
 
+// lockPatience is longer than a shell waits for its client.
+const lockPatience = 45 * time.Second
+
 // lockAfter takes the locks as soon as the interrupted run has released them. The last command of
 // that run may still be working, and a node that was cut off needs a while to notice that its client
 // is gone.
 func (r *run) lockAfter(ctx context.Context, o *Operation) error {
 	var err error
 	ended := func(error) {}
-	for attempt := range poll.Attempts(ctx, cmp.Or(r.executor.Patience, 45*time.Second), poll.Every(retryPause)) {
+	for attempt := range poll.Attempts(ctx, lockPatience, poll.Every(retryPause)) {
 		err = r.lock(ctx)
 		held, isHeld := errors.AsType[*node.HeldError](err)
 		isHeldByInterruptedRun := isHeld && held.Holder.Command == o.Command

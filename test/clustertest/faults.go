@@ -178,7 +178,7 @@ func WithUnreadKey(t *testing.T, f *node.Facts) *node.Facts {
 func parseSections(t *testing.T, sections ...string) *node.Facts {
 	t.Helper()
 	answer := strings.Join(sections, "") + nodetest.Section("end", 0, "")
-	f, err := node.ParseFacts("", []byte(answer), time.Now(), time.Now())
+	f, err := new(node.AnswerCache).ParseFacts("", []byte(answer), time.Now(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -379,7 +379,7 @@ func sendWith(t *testing.T, p *node.Plan, facts []*node.Facts, said map[string]s
 	for _, f := range facts {
 		nodes[f.Node] = sendingNode{said: said, mu: mu, sent: &sent}
 	}
-	found = p.CheckConnectivity(t.Context(), nil, facts, nodes)
+	found = p.CheckConnectivity(t.Context(), facts, nodes)
 	return sent, found
 }
 

@@ -62,7 +62,7 @@ type device struct {
 	mode string // the mode of a bond; "": not a bond
 }
 
-// ParseSurvey reads the sections of SurveyScript and node.BondsScript.
+// ParseSurvey reads the sections of SurveyScript and script/bonds.sh.
 func ParseSurvey(sec map[string]node.Section) *Survey {
 	s := &Survey{devices: map[string]device{}, on: map[netip.Addr]string{}, resolved: map[string][]netip.Addr{},
 		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{},

@@ -33,7 +33,7 @@ func TestBondsAreFoundInFilesThatAreSourced(t *testing.T) {
 		}
 	}
 	none := map[string]string{"nft": "", "ss": "", "dpkg-query": "", "rpm": "", "ip": ""}
-	out := nodetest.RunScript(t, node.SectionsScript+strings.ReplaceAll(script.Named("survey.sh"), "/etc/network", dir), none)
+	out := nodetest.RunScript(t, script.Named("sections.sh")+strings.ReplaceAll(script.Named("survey.sh"), "/etc/network", dir), none)
 	sec, err := node.ParseSections(out)
 	if err != nil {
 		t.Fatal(err)

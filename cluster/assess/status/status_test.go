@@ -248,7 +248,7 @@ func TestANodeThatSendsNonsenseIsNamed(t *testing.T) {
 			}
 			active := "Id=corosync.service\nLoadState=loaded\nActiveState=active\nUnitFileState=enabled"
 			fmt.Fprintf(&b, "units 0 %d\n%s\nend 0 0\n\n", len(active), active)
-			f, err := node.ParseFacts("n3", []byte(b.String()), time.Unix(0, 0), time.Unix(0, 0))
+			f, err := new(node.AnswerCache).ParseFacts("n3", []byte(b.String()), time.Unix(0, 0), time.Unix(0, 0))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -18,6 +18,7 @@ import (
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
@@ -67,7 +68,7 @@ func Take(ctx context.Context, v *view.View, nodes map[string]node.Node) ([]byte
 	if err != nil {
 		return nil, nil, err
 	}
-	manifest.Packages = slices.DeleteFunc(packages, func(name string) bool { return !node.IsPacemakerPackage(name) })
+	manifest.Packages = slices.DeleteFunc(packages, func(name string) bool { return !op.IsPacemakerPackage(name) })
 	archive, err := backupfile.Marshal(manifest, files)
 	if err != nil {
 		return nil, nil, fmt.Errorf("failed to create the backup: %w", err)

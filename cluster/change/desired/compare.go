@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -135,15 +136,15 @@ func namesOf(nodes []Node) []string { return machine.NodeNames(Specs(nodes)) }
 
 // FindIn returns the node's entry in the cluster, or nil.
 func (n Node) FindIn(v *view.View) *view.Node {
-	sameName := func(m view.Node) bool { return node.AddressKey(m.Name) == node.AddressKey(n.Name) }
+	sameName := func(m view.Node) bool { return hosts.Key(m.Name) == hosts.Key(n.Name) }
 	sameHost := func(m view.Node) bool {
 		return !view.IsIP(m.Name) && !view.IsIP(n.Name) && node.SameHost(m.Name, n.Name)
 	}
 	sameMachine := func(m view.Node) bool { // an entry without a name, or one that had none when the file was written
 		if m.Conf.Name != "" {
-			return view.IsIP(n.Name) && node.AddressKey(m.Conf.Addrs[0]) == node.AddressKey(n.Name)
+			return view.IsIP(n.Name) && hosts.Key(m.Conf.Addrs[0]) == hosts.Key(n.Name)
 		}
-		hasAddress := n.Links[0] != "" && node.AddressKey(m.Conf.Addrs[0]) == node.AddressKey(n.Links[0])
+		hasAddress := n.Links[0] != "" && hosts.Key(m.Conf.Addrs[0]) == hosts.Key(n.Links[0])
 		return hasAddress || m.Facts != nil && node.IsHostname(m.Facts.Hostname, n.Name)
 	}
 	for _, matches := range []func(view.Node) bool{sameName, sameHost, sameMachine} {

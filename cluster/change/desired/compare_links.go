@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -81,7 +82,7 @@ func (c *Comparison) hasWantedAddress(n *view.Node, link int) bool {
 // SameAddress reports whether two names or addresses lead the nodes to the same address.
 func SameAddress(v *view.View, a, b string) bool {
 	isOfB := func(found netip.Addr) bool { return slices.Contains(Resolve(v, b), found) }
-	return node.AddressKey(a) == node.AddressKey(b) || slices.ContainsFunc(Resolve(v, a), isOfB)
+	return hosts.Key(a) == hosts.Key(b) || slices.ContainsFunc(Resolve(v, a), isOfB)
 }
 
 // Resolve returns the addresses that the nodes have found for a host.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -81,9 +81,9 @@ func (x *exporter) exportNodes() {
 			continue
 		}
 		for link, address := range entry.Addrs {
-			owner := addresses[node.AddressKey(address)]
+			owner := addresses[hosts.Key(address)]
 			if isHost(address) && machine.CheckLinkNumber(link) == nil && (owner == "" || owner == n.Name) {
-				n.Links[link], addresses[node.AddressKey(address)] = address, n.Name
+				n.Links[link], addresses[hosts.Key(address)] = address, n.Name
 			}
 		}
 		if !isNumberedInOrder && entry.ID < 1<<16 && !ids[entry.ID] {

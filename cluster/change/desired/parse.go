@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -370,7 +371,7 @@ func (r *reader) checkUniqueNodes(nodes []Node) {
 			claims = append(claims, fmt.Sprint("id ", n.ID))
 		}
 		for _, link := range slices.Sorted(maps.Keys(n.Links)) {
-			claims = append(claims, "address "+node.AddressKey(n.Links[link]))
+			claims = append(claims, "address "+hosts.Key(n.Links[link]))
 		}
 		for _, claim := range claims {
 			if other, isTaken := owners[claim]; isTaken && other.Name != n.Name {

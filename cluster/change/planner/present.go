@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/splitbrain"
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -81,7 +82,7 @@ func (s CreateSpec) checkSameConf(ps *problem.Problems, facts []*node.Facts, fir
 	isRequested := map[int]bool{} // by position in the nodelist
 	for i, n := range s.Nodes {
 		j := slices.IndexFunc(have.Nodes, func(h corosyncconf.Node) bool {
-			return node.SameHost(h.Name, n.Name) || h.Name == "" && slices.Contains(view.AddressTexts(facts[i]), node.AddressKey(h.Addrs[0]))
+			return node.SameHost(h.Name, n.Name) || h.Name == "" && slices.Contains(view.AddressTexts(facts[i]), hosts.Key(h.Addrs[0]))
 		})
 		isRequested[j] = true
 		if j < 0 {
@@ -213,7 +214,7 @@ func checkSameLinks(n machine.NodeSpec, ps *problem.Problems, links []machine.Li
 	}
 	have := listed.Conf.Addrs
 	for _, link := range slices.Sorted(maps.Keys(n.Links)) {
-		if node.AddressKey(n.Links[link]) != node.AddressKey(have[link]) {
+		if hosts.Key(n.Links[link]) != hosts.Key(have[link]) {
 			differs("link %d already uses address %s, but %s was requested", link, have[link], n.Links[link])
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/advice"
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -95,7 +96,7 @@ func (s AddSpec) returningAddrs(
 	var moved []int
 	addrs := map[int]string{}
 	for _, link := range slices.Sorted(maps.Keys(entry.Addrs)) {
-		if slices.Contains(view.AddressTexts(f), node.AddressKey(entry.Addrs[link])) {
+		if slices.Contains(view.AddressTexts(f), hosts.Key(entry.Addrs[link])) {
 			addrs[link] = entry.Addrs[link]
 		} else {
 			moved = append(moved, link)

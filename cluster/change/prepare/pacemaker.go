@@ -68,7 +68,7 @@ var extraFamilies = []string{"resource-agents", "fence-agents", "fence-virt", "p
 // inFamily returns those of the packages that belong to one of extraFamilies.
 func inFamily(packages []string, family string) []string {
 	return lists.Filter(packages, func(p string) bool {
-		return node.IsPacemakerPackage(p) && strings.Contains(p, family)
+		return op.IsPacemakerPackage(p) && strings.Contains(p, family)
 	})
 }
 
@@ -157,7 +157,7 @@ const pacemakerSize = corosyncSize + 192*1024
 func pacemakerPorts(ring []node.Ports) []node.Ports {
 	var all []node.Ports
 	for _, r := range ring {
-		for _, port := range node.PacemakerPorts() {
+		for _, port := range op.PacemakerPorts() {
 			if p := (node.Ports{Network: r.Network, Protocol: "tcp", From: port, To: port}); !slices.Contains(all, p) {
 				all = append(all, p)
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -125,7 +126,7 @@ func ownName(f *node.Facts, typed string, v *view.View) string {
 	}
 	if v != nil {
 		if n := v.ListedEntry(f); n != nil {
-			hasLostAddress := n.Name == "" && view.IsIP(n.Label()) && !slices.Contains(view.AddressTexts(f), node.AddressKey(n.Label()))
+			hasLostAddress := n.Name == "" && view.IsIP(n.Label()) && !slices.Contains(view.AddressTexts(f), hosts.Key(n.Label()))
 			if hasLostAddress {
 				return cmp.Or(v.PacemakerName(n.ID), f.Hostname)
 			}

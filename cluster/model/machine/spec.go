@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/format/nic"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -140,7 +141,7 @@ func ParseNodes(args []string) ([]NodeSpec, problem.Problems) {
 		}
 		ids[n.ID] = n.Name
 		for _, link := range slices.Sorted(maps.Keys(n.Links)) {
-			key := node.AddressKey(n.Links[link])
+			key := hosts.Key(n.Links[link])
 			if other, dup := addrs[key]; dup {
 				ps.Add(problem.CodeDuplicate, n.Name, howto.Say(uniqueAddressRemedy),
 					"address %s on link %d is already used for %s", n.Links[link], link, other)

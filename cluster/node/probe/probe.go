@@ -34,11 +34,9 @@ type End struct {
 
 // Bound is the result of opening an End.
 type Bound struct {
-	Link   int
-	Port   uint16 // another one than was asked for if that is in use; 0: none
-	Device string // the interface that has the address
-	MTU    int    // of the interface
-	Err    string // why there is no port, or no multicast
+	Link int
+	Port uint16 // another one than was asked for if that is in use; 0: none
+	Err  string // why there is no port, or no multicast
 }
 
 // Peer is another machine's end of a link.

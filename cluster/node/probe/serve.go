@@ -179,7 +179,6 @@ func (a *agent) openEnd(e End) (Bound, *end) {
 		b.Err = err.Error()
 		return b, nil
 	}
-	b.Device, b.MTU = device.Name, device.MTU
 	conn, err := bindSocket(e)
 	if err != nil {
 		b.Err = err.Error()

@@ -182,7 +182,7 @@ func TestRemediesNameTheWatchdogPropertyThatCounts(t *testing.T) {
 	} {
 		answer := nodetest.Section("pacemaker", 0, `<r><summary><current_dc version="`+tt.version+`"/><cluster_options/></summary></r>`) +
 			nodetest.Section("sbdfencing", 0, "<xpath-query>"+tt.properties+"</xpath-query>") + nodetest.Section("end", 0, "")
-		read, err := node.ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
+		read, err := new(node.AnswerCache).ParseFacts("n1", []byte(answer), time.Time{}, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}
