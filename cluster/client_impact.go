@@ -25,7 +25,7 @@ func (c *Client) listImpact(ctx context.Context, t *Task, old *view.View) {
 
 	// Pacemaker does not say what is down until it has quorum and is idle.
 	before := status.CertainImpact(status.New(old).Impact)
-	isSettled := slices.ContainsFunc(view.StepActs(t.Plan), func(a node.Act) bool { return op.Means(op.AwaitsIdle, a.Ops...) })
+	isSettled := slices.ContainsFunc(t.Plan.StepActs(), func(a node.Act) bool { return op.Means(op.AwaitsIdle, a.Ops...) })
 	if !slices.ContainsFunc(before, func(i status.Impact) bool { return isSettled || i.Kind != status.ImpactQuorum }) {
 		return
 	}

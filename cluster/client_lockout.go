@@ -43,7 +43,7 @@ func mayLeaveNodesBehind(t *Task, err error) bool {
 // lockOutAfterRollback locks out the nodes that have missed the rollback of a plan, and reports whether it has changed the key.
 // Either way, a warning names each of them. locked are the connections of the failed operation, which still hold its locks.
 func (c *Client) lockOutAfterRollback(ctx context.Context, failed *node.Plan, locked map[string]node.Node) (hasLockedOut bool) {
-	raisesVersion := slices.ContainsFunc(view.UndoActs(failed), func(a node.Act) bool { return op.Means(op.InstallsConf, a.Ops...) })
+	raisesVersion := slices.ContainsFunc(failed.UndoActs(), func(a node.Act) bool { return op.Means(op.InstallsConf, a.Ops...) })
 	if !raisesVersion || c.Execute != nil { // Execute gets only the plans that were approved
 		return false
 	}

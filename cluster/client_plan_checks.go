@@ -75,7 +75,7 @@ func (t *Task) Preflight(ctx context.Context, nodes map[string]node.Node) error 
 		return err
 	}
 
-	found := pve.CheckRejoin(ctx, t.View, t.Plan, view.StepActs(t.Plan), nodes)
+	found := pve.CheckRejoin(ctx, t.View, t.Plan, t.Plan.StepActs(), nodes)
 	if err := found.Err(); err != nil {
 		return err
 	}

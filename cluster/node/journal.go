@@ -208,13 +208,9 @@ func (p *Plan) ConfHashes() []string {
 		return nil
 	}
 	var hashes []string
-	for _, s := range p.Steps {
-		for _, act := range append([]Act{s.Do}, s.Undo...) {
-			for _, o := range act.Ops {
-				if o.Path == ConfPath && (o.Kind == op.KindSwapFile || o.Kind == op.KindPutFile) {
-					hashes = append(hashes, o.Blob)
-				}
-			}
+	for _, o := range OpsOf(p.AllActs()) {
+		if o.Installs(ConfPath) {
+			hashes = append(hashes, o.Blob)
 		}
 	}
 	return hashes

@@ -13,6 +13,7 @@ import (
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // The files of corosync, and where clusterctl keeps its journal.
@@ -291,6 +292,55 @@ func (p *Plan) NodeNames() []string {
 	return names
 }
 
+// StepActs returns the acts of the steps.
+func (p *Plan) StepActs() []Act {
+	var acts []Act
+	for _, s := range p.Steps {
+		acts = append(acts, s.Do)
+	}
+	return acts
+}
+
+// UndoActs returns the acts that undo the steps, in the order of the steps.
+func (p *Plan) UndoActs() []Act {
+	var acts []Act
+	for _, s := range p.Steps {
+		acts = append(acts, s.Undo...)
+	}
+	return acts
+}
+
+// AllActs returns the act of each step, followed by those that undo it.
+func (p *Plan) AllActs() []Act {
+	var acts []Act
+	for _, s := range p.Steps {
+		acts = append(acts, s.Do)
+		acts = append(acts, s.Undo...)
+	}
+	return acts
+}
+
+// OpsOf returns the operations of all the acts, in order.
+func OpsOf(acts []Act) []Op {
+	var ops []Op
+	for _, act := range acts {
+		ops = append(ops, act.Ops...)
+	}
+	return ops
+}
+
+// PlannedConf returns the last corosync.conf that the steps put in place. It is nil if there is none, or if the plan
+// lacks its Blobs.
+func (p *Plan) PlannedConf() *corosyncconf.File {
+	for _, o := range slices.Backward(OpsOf(p.StepActs())) {
+		if o.Installs(ConfPath) && p.Blobs[o.Blob] != nil {
+			conf, _ := corosyncconf.Parse(ConfPath, p.Blobs[o.Blob]) // the planner has parsed it
+			return conf
+		}
+	}
+	return nil
+}
+
 // Version returns the config_version that the plan ends with, or 0 if it reloads
 // none.
 func (p *Plan) Version() uint64 {
@@ -337,11 +387,7 @@ func (p *Plan) FirstToUndo(last int) (first int, commitPoint string) {
 
 // NeedsBlobs reports whether the plan gives any node new file contents.
 func (p *Plan) NeedsBlobs() bool {
-	return slices.ContainsFunc(p.Steps, func(s Step) bool {
-		return slices.ContainsFunc(append([]Act{s.Do}, s.Undo...), func(a Act) bool {
-			return slices.ContainsFunc(a.Ops, func(o Op) bool { return o.Blob != "" })
-		})
-	})
+	return slices.ContainsFunc(OpsOf(p.AllActs()), func(o Op) bool { return o.Blob != "" })
 }
 
 // BlobsFor returns the new file contents that the node's own operations need. The
@@ -349,15 +395,13 @@ func (p *Plan) NeedsBlobs() bool {
 // cluster.
 func (p *Plan) BlobsFor(node string) map[string][]byte {
 	blobs := map[string][]byte{}
-	for _, s := range p.Steps {
-		for _, act := range append([]Act{s.Do}, s.Undo...) {
-			if !slices.Contains(act.Nodes, node) {
-				continue
-			}
-			for _, o := range act.OpsFor(node) {
-				if data, ok := p.Blobs[o.Blob]; ok {
-					blobs[o.Blob] = data
-				}
+	for _, act := range p.AllActs() {
+		if !slices.Contains(act.Nodes, node) {
+			continue
+		}
+		for _, o := range act.OpsFor(node) {
+			if data, ok := p.Blobs[o.Blob]; ok {
+				blobs[o.Blob] = data
 			}
 		}
 	}
@@ -366,31 +410,22 @@ func (p *Plan) BlobsFor(node string) map[string][]byte {
 
 // Rekeys reports whether the plan changes the key of a running cluster.
 func (p *Plan) Rekeys() bool {
-	return slices.ContainsFunc(p.Steps, func(s Step) bool {
-		return slices.ContainsFunc(s.Do.Ops, func(o Op) bool { return o.Kind == op.KindRereadKey })
-	})
+	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Do.HasOp(op.KindRereadKey) })
 }
 
 // TouchedBy returns the files and units that the plan may change on a node. Their
 // state is saved before the operation begins.
 func (p *Plan) TouchedBy(node string) (paths, units []string) {
-	seen := map[string]bool{}
-	add := func(list *[]string, s string) {
-		if s != "" && !seen[s] {
-			seen[s] = true
-			*list = append(*list, s)
+	for _, act := range p.AllActs() {
+		if !slices.Contains(act.Nodes, node) {
+			continue
 		}
-	}
-	for _, s := range p.Steps {
-		for _, act := range append([]Act{s.Do}, s.Undo...) {
-			if !slices.Contains(act.Nodes, node) {
-				continue
+		for _, o := range act.Ops {
+			if o.Path != "" && !o.WritesToPVE() { // the replaced file is kept beside the new one
+				paths = lists.AppendNew(paths, o.Path)
 			}
-			for _, o := range act.Ops {
-				if !o.WritesToPVE() { // the replaced file is kept beside the new one
-					add(&paths, o.Path)
-				}
-				add(&units, o.Unit)
+			if o.Unit != "" {
+				units = lists.AppendNew(units, o.Unit)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // CmapValue is the value that a key of corosync's cmap must have.
@@ -100,11 +101,9 @@ func (p *Plan) ChangesRunningCluster() bool {
 // AwaitedMembers returns all members that the plan waits for.
 func (p *Plan) AwaitedMembers() []Member {
 	var members []Member
-	for _, step := range p.Steps {
-		for _, act := range append([]Act{step.Do}, step.Undo...) {
-			if act.Postcondition != nil {
-				members = append(members, act.Postcondition.Members...)
-			}
+	for _, act := range p.AllActs() {
+		if act.Postcondition != nil {
+			members = append(members, act.Postcondition.Members...)
 		}
 	}
 	return members
@@ -139,11 +138,9 @@ func (s Seen) WhatChanged(now Seen) string {
 // is 0 if the plan changes no network.
 func (p *Plan) TrialTime() time.Duration {
 	longest := time.Duration(0)
-	for _, s := range p.Steps {
-		for _, o := range s.Do.Ops {
-			if o.BeginsTrial() {
-				longest = max(longest, time.Duration(o.N)*time.Second+time.Minute)
-			}
+	for _, o := range OpsOf(p.StepActs()) {
+		if o.BeginsTrial() {
+			longest = max(longest, time.Duration(o.N)*time.Second+time.Minute)
 		}
 	}
 	return longest
@@ -153,10 +150,8 @@ func (p *Plan) TrialTime() time.Duration {
 func (p *Plan) ChangedNodes() []string {
 	var names []string
 	for _, s := range p.Steps {
-		for _, name := range s.Do.Nodes {
-			if !slices.Contains(names, name) && !s.Do.HasOp(op.KindAwaitTasks) {
-				names = append(names, name)
-			}
+		if !s.Do.HasOp(op.KindAwaitTasks) {
+			names = lists.AppendNew(names, s.Do.Nodes...)
 		}
 	}
 	return names

@@ -63,11 +63,10 @@ func (p *Plan) restartOf(f *Facts) *restart {
 	r := &restart{facts: f, conf: f.Conf.Bytes}
 	isStopped := false
 	for _, o := range p.opsOn(f.Node) {
-		isInstall := o.Kind == op.KindPutFile || o.Kind == op.KindSwapFile
 		switch {
-		case isInstall && o.Path == ConfPath:
+		case o.Installs(ConfPath):
 			r.conf = p.Blobs[o.Blob]
-		case isInstall && o.Path == KeyPath:
+		case o.Installs(KeyPath):
 			r.hasNewKey = true
 		case o.ChangesNetwork():
 			r.hasNewAddr = true

@@ -54,7 +54,7 @@ func (n *shellNode) SendTestPackets(ctx context.Context, packets []TestPacket) (
 // The test takes one round trip, and some seconds more if a path is silent. A certain fault
 // is an error, a likely one a warning. clusterctl check measures how good a path is.
 func (p *Plan) CheckConnectivity(ctx context.Context, facts []*Facts, nodes map[string]Node) problem.Problems {
-	conf := p.newestConf()
+	conf := p.PlannedConf()
 	if conf == nil {
 		return nil
 	}
@@ -125,23 +125,10 @@ func sendFrom(ctx context.Context, n Node, conf corosyncconf.Config, packets []T
 
 // NewName is the name that the plan gives the cluster; "" if the name does not change.
 func (p *Plan) NewName() string {
-	if f := p.newestConf(); f != nil && f.Config().Totem.ClusterName != p.Cluster {
+	if f := p.PlannedConf(); f != nil && f.Config().Totem.ClusterName != p.Cluster {
 		return f.Config().Totem.ClusterName
 	}
 	return ""
-}
-
-// newestConf is the last corosync.conf that the plan puts in place; nil if there is none.
-func (p *Plan) newestConf() *corosyncconf.File {
-	var f *corosyncconf.File
-	for _, s := range p.Steps {
-		for _, op := range s.Do.Ops {
-			if data, ok := p.Blobs[op.Blob]; ok && op.Path == ConfPath {
-				f, _ = corosyncconf.Parse(ConfPath, data) // no error is possible: clusterctl wrote the file
-			}
-		}
-	}
-	return f
 }
 
 // plannedPackets returns the packets to and from the nodes that are to be started.

@@ -207,9 +207,7 @@ func (rb *rollback) howToRollBackLater(name string) howto.Remedy {
 // lost member on which Pacemaker or HA runs. That member would lose quorum while it runs resources,
 // and may be reset. If it was lost after Pacemaker stopped on the others, it runs all resources.
 func (rb *rollbackState) strandsLostMember(act node.Act, seen session.Snapshot) bool {
-	hasClusterManager := slices.ContainsFunc(rb.plan.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Undo, stopsClusterManager)
-	})
+	hasClusterManager := slices.ContainsFunc(rb.plan.UndoActs(), stopsClusterManager)
 	isPartOfStop := stopsClusterManager(act) || hasClusterManager && op.Means(op.StopsCorosync, act.Ops...)
 	return isPartOfStop && rb.plan.StopsAll() && seen.SeesMember(rb.leftOutIDs())
 }

@@ -106,14 +106,12 @@ func (r *run) adviseCutOff(name string) howto.Remedy {
 // newVLANs returns the VLANs that a node begins to use, as "VLAN 5 (eno1.5)".
 func (r *run) newVLANs(name string) []string {
 	var vlans []string
-	for _, step := range r.Entry.Plan.Steps {
-		for _, o := range step.Do.Ops {
-			if o.Kind != op.KindKeepNetwork || o.Node != name {
-				continue
-			}
-			for _, vlan := range op.VLANsOf(o) {
-				vlans = append(vlans, fmt.Sprintf("VLAN %s (%s)", vlan.ID, vlan.Device))
-			}
+	for _, o := range node.OpsOf(r.Entry.Plan.StepActs()) {
+		if o.Kind != op.KindKeepNetwork || o.Node != name {
+			continue
+		}
+		for _, vlan := range op.VLANsOf(o) {
+			vlans = append(vlans, fmt.Sprintf("VLAN %s (%s)", vlan.ID, vlan.Device))
 		}
 	}
 	return vlans
@@ -173,9 +171,7 @@ func (r *run) readBondFaults(ctx context.Context, name string) ([]node.BondFault
 
 // renumbers reports whether the trials of the plan only add and remove addresses.
 func (r *run) renumbers() bool {
-	return slices.ContainsFunc(r.Entry.Plan.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Do.Ops, op.RemovesAddress)
-	})
+	return slices.ContainsFunc(node.OpsOf(r.Entry.Plan.StepActs()), op.RemovesAddress)
 }
 
 // needsNewAddress reports whether ops must be sent to the address that the node has moved to. They either remove the

@@ -26,7 +26,7 @@ func CheckPlugins(p *node.Plan, v *view.View, newcomers []*node.Facts) problem.P
 		inUse = knet.Needed(v.Conf, features)
 	}
 	needed := inUse
-	if conf := machine.PlannedConf(p); conf != nil {
+	if conf := p.PlannedConf(); conf != nil {
 		needed = knet.Needed(conf, features)
 	}
 

@@ -79,7 +79,7 @@ func (c *planCheck) lastQuorumStopped() []string {
 	}
 
 	isGuarded := func(act node.Act) bool { return quorumcheck.IsGuarded(act) && !op.HasEffect(act.Ops, op.EndsCorosync) }
-	return c.model.LastQuorumStopped(c.plan, slices.DeleteFunc(view.StepActs(c.plan), isGuarded)...)
+	return c.model.LastQuorumStopped(c.plan, slices.DeleteFunc(c.plan.StepActs(), isGuarded)...)
 }
 
 // addLoss adds the warning of a loss of quorum. losers are the nodes that stay without it.

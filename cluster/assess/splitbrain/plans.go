@@ -57,7 +57,7 @@ func (c *planCheck) run(ctx context.Context, nodes map[string]node.Node) problem
 // WarnOfRepair adds a warning to a plan that changes corosync.conf during a split brain, or whose rollback does.
 func WarnOfRepair(v *view.View, p *node.Plan, rollback []node.Act) {
 	reloads := func(act node.Act) bool { return op.Means(op.SpreadsConf, act.Ops...) }
-	changesConf := view.PlannedConf(p) != nil || slices.ContainsFunc(slices.Concat(view.StepActs(p), rollback), reloads)
+	changesConf := p.PlannedConf() != nil || slices.ContainsFunc(slices.Concat(p.StepActs(), rollback), reloads)
 	if v.QuorumState() == view.SplitBrain && changesConf {
 		p.Notes.Warn(problem.CodeQuorum, "", howto.Step("To choose which partition keeps running, stop the others first"),
 			"a partition that has quorum only because of lowered expected votes will lose it when corosync loads the new file")
@@ -148,7 +148,7 @@ func (c *planCheck) checkLoneStarts(ctx context.Context, nodes map[string]node.N
 // warnOfLoneBoot warns if a plan may lead to the boot of a node that has quorum alone. The plan may enable corosync there.
 // It may also get the node fenced, by giving the other node quorum or work. Or the node's watchdog is about to reset it.
 func (c *planCheck) warnOfLoneBoot(isFencingForecast bool) {
-	acts := view.StepActs(c.plan)
+	acts := c.plan.StepActs()
 	wakesPacemaker := slices.ContainsFunc(acts, func(act node.Act) bool {
 		return act.HasOp(op.KindUndrain) || op.Means(op.StartsPacemaker, act.Ops...)
 	})
@@ -213,7 +213,7 @@ func (c *planCheck) warnOfOlderSurvivor() {
 
 // stopsCorosync reports whether the plan, or its rollback, stops corosync on a node.
 func (c *planCheck) stopsCorosync(name string) bool {
-	return slices.ContainsFunc(slices.Concat(view.StepActs(c.plan), view.UndoActs(c.plan)), func(act node.Act) bool {
+	return slices.ContainsFunc(slices.Concat(c.plan.StepActs(), c.plan.UndoActs()), func(act node.Act) bool {
 		return slices.Contains(act.Nodes, name) && op.HasEffect(act.OpsFor(name), op.EndsCorosync, op.RestartsCorosync)
 	})
 }
@@ -236,7 +236,7 @@ func (c *planCheck) warnOfUnreadNodes() {
 
 // warnOfUnmodelled warns if a plan changes votes or membership under settings that the checker does not take into account.
 func (c *planCheck) warnOfUnmodelled() {
-	if keys := c.model.Unmodelled(); len(keys) > 0 && slices.ContainsFunc(view.StepActs(c.plan), quorumcheck.ChangesVotes) && !c.plan.StopsAll() {
+	if keys := c.model.Unmodelled(); len(keys) > 0 && slices.ContainsFunc(c.plan.StepActs(), quorumcheck.ChangesVotes) && !c.plan.StopsAll() {
 		c.found.Warn(problem.CodeQuorum, "", howto.If("Afterwards, check the votes", howto.Tool("status")),
 			"cannot predict the effect on quorum, because clusterctl does not take %s into account", problem.AndList(keys))
 	}

@@ -22,7 +22,7 @@ import (
 func CheckReturnedNodes(v *view.View, left *node.Plan, id string) problem.Problems {
 	var reloading []string
 	var loaded []corosyncconf.Config
-	for _, act := range view.StepActs(left) {
+	for _, act := range left.StepActs() {
 		if op.Means(op.SpreadsConf, act.Ops...) {
 			reloading = lists.AppendNew(reloading, act.Nodes...)
 		}

@@ -43,15 +43,15 @@ func CheckOpenOperation(
 
 	rollback := possibleRollback(o, undoes, left)
 	rollback.Blobs, left.Blobs = blobs, blobs
-	undoActs := view.UndoActs(rollback)
+	undoActs := rollback.UndoActs()
 	acts := undoActs
 	var found problem.Problems
 	if undoes {
 		found = slices.Concat(splitbrain.CheckUndo(ctx, v, asSteps(rollback, nodes), nodes), pve.CheckRejoin(ctx, v, left, undoActs, nodes))
 	} else {
-		acts = append(view.StepActs(left), undoActs...)
+		acts = append(left.StepActs(), undoActs...)
 		found = slices.Concat(splitbrain.CheckReturnedNodes(v, left, o.ID), splitbrain.CheckPlan(ctx, v, withBegunSteps(left, o), nodes),
-			pve.CheckRejoin(ctx, v, left, view.StepActs(left), nodes))
+			pve.CheckRejoin(ctx, v, left, left.StepActs(), nodes))
 	}
 	if err := found.Err(); err != nil {
 		return err
@@ -89,7 +89,7 @@ func withBegunSteps(left *node.Plan, o *operation.Operation) *node.Plan {
 	p := *left
 	if len(p.Steps) > 0 && !p.Pauses {
 		p.Steps = slices.Clone(p.Steps)
-		p.Steps[0].Undo = slices.Concat(p.Steps[0].Undo, view.UndoActs(o.Left(true)))
+		p.Steps[0].Undo = slices.Concat(p.Steps[0].Undo, o.Left(true).UndoActs())
 	}
 	return &p
 }
@@ -141,7 +141,7 @@ func warnOfStrandedResources(ctx context.Context, ps *problem.Problems, v *view.
 			return slices.Contains(act.Nodes, n.Name) && (op.Means(op.StopsPacemaker, ops...) || slices.Contains(ops, op.ResetUnit(pacemaker.Unit)))
 		}
 		isNew := was != nil && !slices.Contains(was.Running, pacemaker.Unit)
-		if isNew && n.IsRead() && pacemaker.Runs(n.Facts) && slices.ContainsFunc(view.UndoActs(p), stops) {
+		if isNew && n.IsRead() && pacemaker.Runs(n.Facts) && slices.ContainsFunc(p.UndoActs(), stops) {
 			stop.Nodes = append(stop.Nodes, n.Name)
 		}
 	}

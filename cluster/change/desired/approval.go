@@ -24,7 +24,7 @@ type Outline struct {
 
 // OutlineOf returns the outline of a plan for the cluster v, which is nil if the plan creates it.
 func OutlineOf(p *node.Plan, v *view.View) Outline {
-	o := Outline{after: view.PlannedConf(p), nodes: slices.Sorted(slices.Values(p.NodeNames())), stopsAll: p.StopsAll()}
+	o := Outline{after: p.PlannedConf(), nodes: slices.Sorted(slices.Values(p.NodeNames())), stopsAll: p.StopsAll()}
 	for _, m := range p.Resources {
 		if m.Stranded {
 			o.stranded = append(o.stranded, m.Resource)

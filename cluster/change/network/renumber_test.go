@@ -165,7 +165,7 @@ func TestAClusterMovesToAnotherNetwork(t *testing.T) {
 	if got := filesOf(p, "n3", hosts.Path); !slices.Equal(got, []string{strings.ReplaceAll(hostsFile, "10.0.0.", "10.7.0.")}) {
 		t.Errorf("/etc/hosts becomes %q", got)
 	}
-	if got := view.PlannedConf(p).Config().Nodes[1].Addrs[0]; got != "10.7.0.2" || p.Nodes[1].MovesTo.String() != got {
+	if got := p.PlannedConf().Config().Nodes[1].Addrs[0]; got != "10.7.0.2" || p.Nodes[1].MovesTo.String() != got {
 		t.Errorf("n2 has %s on link 0, and SSH follows it to %s", got, p.Nodes[1].MovesTo)
 	}
 	if _, commitPoint := p.FirstToUndo(len(p.Steps) - 1); commitPoint != "" || len(p.Stops) > 0 {
@@ -179,7 +179,7 @@ func TestSeveralLinksMoveInOnePlan(t *testing.T) {
 		const stanza = "\nauto eno2\niface eno2 inet static\n\taddress 10.0.1.2\n\tnetmask 255.255.255.0\n"
 		n.File = ifupdown.Parse(append(n.File.Bytes(), stanza...))
 	}}.mustPlan(t)
-	nodes := view.PlannedConf(p).Config().Nodes
+	nodes := p.PlannedConf().Config().Nodes
 	if diff := gocmp.Diff([]map[int]string{{0: "10.0.0.1", 1: "10.0.1.1"}, {0: "10.0.0.22", 1: "10.0.1.22"}},
 		[]map[int]string{nodes[0].Addrs, nodes[1].Addrs}); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -223,7 +223,7 @@ func TestAllNodesStopOnceWithUDPU(t *testing.T) {
 	p := renumberCase{moves: oneNode, conf: func(f *corosyncconf.File) error {
 		return errors.Join(clustertest.OneLink(f), f.Root().Section("totem").Set("transport", "udpu"))
 	}}.mustPlan(t)
-	if got := view.PlannedConf(p).Config().Nodes[1].Addrs[0]; got != "10.0.0.22" || !p.StopsAll() {
+	if got := p.PlannedConf().Config().Nodes[1].Addrs[0]; got != "10.0.0.22" || !p.StopsAll() {
 		t.Errorf("n2 gets %s on link 0, and these stop: %v", got, p.Stops)
 	}
 }

@@ -312,7 +312,7 @@ func LockOutAfter(failed *node.Plan, v *view.View) (*node.Plan, error) {
 // filesInstalledBy returns every corosync.conf that a plan or its rollback installs. A node that has dropped out may have any of them.
 func filesInstalledBy(p *node.Plan) ([]*corosyncconf.File, error) {
 	var hashes []string
-	for _, act := range slices.Concat(view.StepActs(p), view.UndoActs(p)) {
+	for _, act := range slices.Concat(p.StepActs(), p.UndoActs()) {
 		for _, o := range act.Ops {
 			if op.Means(op.InstallsConf, o) {
 				hashes = append(hashes, o.Blob)

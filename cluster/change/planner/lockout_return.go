@@ -60,7 +60,7 @@ func syncWithRestart(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if planned := view.PlannedConf(files); planned == nil || planned.ConfigVersion() != v.Conf.ConfigVersion() {
+	if planned := files.PlannedConf(); planned == nil || planned.ConfigVersion() != v.Conf.ConfigVersion() {
 		return nil, nil
 	}
 	return back.plan(ServiceSpec{Nodes: view.NamesOf(running)}, files)

@@ -187,7 +187,7 @@ func (r *rollout) forecast() []votequorum.State {
 		r.model = r.view.QuorumModel()
 		r.states = []votequorum.State{r.model.State}
 	}
-	r.states, _ = r.model.Continue(r.plan, r.states, view.StepActs(r.plan)[r.played:]...)
+	r.states, _ = r.model.Continue(r.plan, r.states, r.plan.StepActs()[r.played:]...)
 	r.played = len(r.plan.Steps)
 	return r.states
 }

@@ -109,7 +109,7 @@ func (ms Machines) PlanBefore(makePlan func([]*node.Facts) (*node.Plan, error)) 
 	}
 
 	var config corosyncconf.Config
-	if conf := machine.PlannedConf(forecast); conf != nil {
+	if conf := forecast.PlannedConf(); conf != nil {
 		config = conf.Config()
 		for _, m := range ms.all {
 			m.needPlugins(conf)

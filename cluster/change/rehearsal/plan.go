@@ -267,7 +267,7 @@ func (r request) operationObstacles(ctx context.Context) problem.Problems {
 // awaitsStoppedNode reports whether a step waits for a member that has stopped since the plan was made.
 func (r request) awaitsStoppedNode(p *node.Plan) bool {
 	stopped := view.NamesOf(r.v.NodesIn(view.Stopped))
-	for _, act := range view.StepActs(p) {
+	for _, act := range p.StepActs() {
 		if op.Means(op.StartsUnit|op.RestartsUnit|op.Reboots, act.Ops...) {
 			stopped = lists.Without(stopped, act.Nodes)
 		}

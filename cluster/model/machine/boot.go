@@ -188,7 +188,7 @@ func WarnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.N
 // plannedEntries returns the nodelist of the last corosync.conf that a plan writes, by name.
 func plannedEntries(p *node.Plan) map[string]*corosyncconf.Node {
 	entries := map[string]*corosyncconf.Node{}
-	if f := PlannedConf(p); f != nil {
+	if f := p.PlannedConf(); f != nil {
 		for _, n := range f.Config().Nodes {
 			entries[n.Label()] = &n
 		}

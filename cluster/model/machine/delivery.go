@@ -51,7 +51,7 @@ func FindUndelivered(v *view.View) problem.Problems {
 // CheckDelivery refuses a plan that would wait for messages which cannot arrive. A power-off and the end of a split brain
 // cannot wait for a repair.
 func CheckDelivery(v *view.View, p *node.Plan) problem.Problems {
-	acts := view.StepActs(p)
+	acts := p.StepActs()
 	added, _ := v.HalfAdded()
 	elsewhere := lists.Without(view.NamesOf(v.NodesIn(view.Apart)), view.NamesOf(added))
 	needsMessages := func(a node.Act) bool {

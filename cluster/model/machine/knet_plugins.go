@@ -6,7 +6,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
@@ -26,25 +25,4 @@ func MissingPlugin(n *view.Node, plugin knet.Plugin) problem.Problem {
 		message = "the knet plugin %s is not installed, so the node cannot receive compressed packets"
 	}
 	return problem.New(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
-}
-
-// PlannedConf returns the last corosync.conf that a plan writes, or nil.
-func PlannedConf(p *node.Plan) *corosyncconf.File {
-	var text []byte
-	for _, s := range p.Steps {
-		for _, o := range s.Do.Ops {
-			if (o.Path == node.ConfPath || o.Path == node.PVEConfPath) && p.Blobs[o.Blob] != nil {
-				text = p.Blobs[o.Blob]
-			}
-		}
-	}
-	if text == nil {
-		return nil
-	}
-
-	f, err := corosyncconf.Parse(node.ConfPath, text)
-	if err != nil {
-		return nil
-	}
-	return f
 }

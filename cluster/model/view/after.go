@@ -22,7 +22,7 @@ import (
 // The forecast has what planners read: files, keys, units, used ids, members, votes and links. It
 // keeps the state of Pacemaker's resources and of guests as it was. Its plans are for showing only.
 func After(v *View, p *node.Plan, joining []*node.Facts) *View {
-	conf := PlannedConf(p)
+	conf := p.PlannedConf()
 	if conf == nil {
 		conf = v.WithNodeIDs().Conf
 	}
@@ -57,27 +57,6 @@ func AfterStop(v *View, p *node.Plan) *View {
 		after.Nodes[i].Facts = f
 	}
 	return after
-}
-
-// PlannedConf returns the last corosync.conf that a plan puts in place, or nil.
-func PlannedConf(p *node.Plan) *corosyncconf.File { return ConfWrittenBy(p, StepActs(p)) }
-
-// ConfWrittenBy returns the last corosync.conf that some acts of a plan put in place, or nil if there is none, or if the
-// plan lacks its Blobs.
-func ConfWrittenBy(p *node.Plan, acts []node.Act) *corosyncconf.File {
-	for _, act := range slices.Backward(acts) {
-		for _, o := range slices.Backward(act.Ops) {
-			if installs(o, node.ConfPath) && p.Blobs[o.Blob] != nil {
-				conf, _ := corosyncconf.Parse(node.ConfPath, p.Blobs[o.Blob]) // the planner has parsed it
-				return conf
-			}
-		}
-	}
-	return nil
-}
-
-func installs(o node.Op, path string) bool {
-	return o.Path == path && (o.Kind == op.KindPutFile || o.Kind == op.KindSwapFile)
 }
 
 // nodeBefore returns the node that has an entry of the new nodelist.
@@ -115,9 +94,9 @@ func factsAfter(before *node.Facts, p *node.Plan, conf node.ConfFile) *node.Fact
 
 func forecastFiles(f *node.Facts, o node.Op, conf node.ConfFile) {
 	switch isAside := o.Kind == op.KindMoveAside; {
-	case installs(o, node.ConfPath):
+	case o.Installs(node.ConfPath):
 		f.Conf, f.KeyUnloaded = conf, false
-	case installs(o, node.KeyPath):
+	case o.Installs(node.KeyPath):
 		f.Key = node.FileState{Exists: true, Hash: o.Blob}
 	case isAside && o.Path == node.KeyPath:
 		f.Key = node.FileState{Hash: node.Absent}

@@ -29,24 +29,6 @@ func (v *View) NewPlan() *node.Plan {
 	return p
 }
 
-// StepActs returns the acts of a plan's steps.
-func StepActs(p *node.Plan) []node.Act {
-	var acts []node.Act
-	for _, s := range p.Steps {
-		acts = append(acts, s.Do)
-	}
-	return acts
-}
-
-// UndoActs returns the acts that undo a plan's steps, in the order of the steps.
-func UndoActs(p *node.Plan) []node.Act {
-	var acts []node.Act
-	for _, s := range p.Steps {
-		acts = append(acts, s.Undo...)
-	}
-	return acts
-}
-
 // StartStep returns the step that starts a unit on nodes.
 func StartStep(id, unit string, nodes []string) node.Step {
 	return node.Step{

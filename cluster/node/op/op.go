@@ -38,6 +38,11 @@ func (o Op) WritesToPVE() bool {
 		o.Kind == KindImportGuests || o.Kind == KindWithdrawGuests
 }
 
+// Installs reports whether the operation puts the content Op.Blob in place as this file.
+func (o Op) Installs(path string) bool {
+	return o.Path == path && (o.Kind == KindPutFile || o.Kind == KindSwapFile)
+}
+
 // ChangesNetwork reports whether the operation may disconnect the node for a while.
 func (o Op) ChangesNetwork() bool {
 	return o.BeginsTrial() || o.Kind == KindAwaitNetwork || o.Kind == KindKeepNetwork || o.Kind == KindRevertNetwork

@@ -23,9 +23,7 @@ func installsConf(o node.Op) bool { return o.Path == node.ConfPath && installs(o
 // rollsOutConf reports whether the rest gives an existing cluster another corosync.conf, or waits until it runs one.
 func (r Rest) rollsOutConf() bool {
 	givesConf := func(a node.Act) bool { return slices.ContainsFunc(a.Ops, installsConf) }
-	hasRollout := slices.ContainsFunc(r.Plan.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Undo, givesConf)
-	})
+	hasRollout := slices.ContainsFunc(r.Plan.UndoActs(), givesConf)
 	return hasRollout && slices.ContainsFunc(r.acts(r.Plan), func(a *node.Act) bool {
 		awaitsVersion := !r.Undoes && a.Postcondition != nil && a.Postcondition.Version > 0
 		return givesConf(*a) || awaitsVersion
@@ -297,7 +295,7 @@ func (c *reconciling) leastShift(changes []Change, lowest, span uint64) uint64 {
 // versionRange returns the config_version from before the plan, and the highest one that it installs.
 func (c *reconciling) versionRange() (before, highest uint64) {
 	var lowest uint64
-	for _, o := range allOps(c.Plan) {
+	for _, o := range node.OpsOf(c.Plan.AllActs()) {
 		version := versionOf(c.Plan.Blobs[o.Blob])
 		if installsConf(o) && version > 0 {
 			lowest = min(cmp.Or(lowest, version), version)

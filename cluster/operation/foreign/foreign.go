@@ -109,16 +109,6 @@ func (r Rest) Paths(name string) (paths []string) {
 	return paths
 }
 
-// allOps returns the Ops of the steps and of their undos.
-func allOps(p *node.Plan) (ops []node.Op) {
-	for _, s := range p.Steps {
-		for _, act := range append([]node.Act{s.Do}, s.Undo...) {
-			ops = append(ops, act.Ops...)
-		}
-	}
-	return ops
-}
-
 // IsPlanned reports whether a plan refers to the content with this hash.
 func IsPlanned(p *node.Plan, hash string) bool {
 	for _, was := range p.Seen {
@@ -126,7 +116,7 @@ func IsPlanned(p *node.Plan, hash string) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(allOps(p), func(o node.Op) bool { return o.Blob == hash || o.Base == hash })
+	return slices.ContainsFunc(node.OpsOf(p.AllActs()), func(o node.Op) bool { return o.Blob == hash || o.Base == hash })
 }
 
 func (r Rest) wasMember(name string) bool {
@@ -191,7 +181,7 @@ func (r Rest) begunOps(c Change) (ops []node.Op) {
 func (r Rest) changeOf(name, path string, f op.JournalFile) Change {
 	c := Change{Node: name, Path: path, JournalFile: f, Base: f.Before}
 	if strings.HasPrefix(path, "/etc/pve/") { // the journal has no copy of these files
-		ops := allOps(r.Plan)
+		ops := node.OpsOf(r.Plan.AllActs())
 		i := slices.IndexFunc(ops, func(o node.Op) bool { return replacedPath(o) == path && o.Base != "" })
 		if i >= 0 {
 			c.Before = r.content(ops[i].Base)

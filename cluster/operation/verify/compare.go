@@ -67,9 +67,7 @@ func (c *Comparison) guessBaseline(was, is node.Seen) *node.Baseline {
 // reinstalls reports whether the rollback installs the file with this hash.
 func (c *Comparison) reinstalls(hash string) bool {
 	puts := func(o node.Op) bool { return op.Means(op.InstallsFile, o) && o.Blob == hash }
-	return slices.ContainsFunc(c.Plan.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Undo, func(a node.Act) bool { return slices.ContainsFunc(a.Ops, puts) })
-	})
+	return slices.ContainsFunc(node.OpsOf(c.Plan.UndoActs()), puts)
 }
 
 func (c *Comparison) compareFiles(name string, was, is node.Seen) {

@@ -84,7 +84,7 @@ func DropSettledWarnings(ctx context.Context, v *view.View, p *node.Plan, nodes 
 	devices := fencing.ReadDevices(ctx, x.fencingCluster())
 
 	var voters []string
-	for _, n := range cmp.Or(view.PlannedConf(p), v.Conf).Config().Nodes {
+	for _, n := range cmp.Or(p.PlannedConf(), v.Conf).Config().Nodes {
 		if n.Votes > 0 {
 			voters = append(voters, cmp.Or(x.on.Facts.Pacemaker.Member(n.ID).Name, n.Label()))
 		}

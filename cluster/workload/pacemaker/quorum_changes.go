@@ -94,8 +94,8 @@ func warnOfRollback(ps *problem.Problems, v *view.View, p *node.Plan) {
 	}
 
 	away := lists.Without(v.Names(), v.NamesIn(view.Partitions(v)[0]))
-	stopsEverywhere := len(lists.Without(running, nodesWith(view.StepActs(p), op.StopsPacemaker))) == 0
-	startsOnlyInRollback := len(nodesWith(view.UndoActs(p), op.StartsPacemaker)) > 0 && len(nodesWith(view.StepActs(p), op.StartsPacemaker)) == 0
+	stopsEverywhere := len(lists.Without(running, nodesWith(p.StepActs(), op.StopsPacemaker))) == 0
+	startsOnlyInRollback := len(nodesWith(p.UndoActs(), op.StartsPacemaker)) > 0 && len(nodesWith(p.StepActs(), op.StartsPacemaker)) == 0
 	if len(away) > 0 && stopsEverywhere && startsOnlyInRollback {
 		ps.Warn(problem.CodeFence, "", howto.Step("Do not interrupt the command"),
 			"if this command fails or is interrupted, its rollback starts Pacemaker again, which then fences %s (startup-fencing)",
@@ -117,7 +117,7 @@ func nodesWith(acts []node.Act, meaning op.Flag) []string {
 // awaitedStarts returns the nodes that the plan starts before Pacemaker can miss them. There are none if Pacemaker is already
 // running in the partition, and the nodes do not join it.
 func awaitedStarts(v *view.View, p *node.Plan, w quorumcheck.Witness) []string {
-	stopped := nodesWith(view.StepActs(p), op.StopsCorosync|op.RestartsUnit|op.Reboots)
+	stopped := nodesWith(p.StepActs(), op.StopsCorosync|op.RestartsUnit|op.Reboots)
 	isStarted := func(name string) bool { // a rollback also starts the nodes that are running
 		return v.Node(name) == nil || !v.StateOf(v.Node(name)).IsInPartition() || slices.Contains(stopped, name)
 	}
@@ -141,7 +141,7 @@ func awaitedStarts(v *view.View, p *node.Plan, w quorumcheck.Witness) []string {
 // WarnOfRestartedManager is WarnOfStartupFencing for a rollback that starts Pacemaker again where there is quorum already.
 func WarnOfRestartedManager(ps *problem.Problems, v *view.View, p *node.Plan) {
 	var restarted, started []string
-	for _, act := range view.StepActs(p) {
+	for _, act := range p.StepActs() {
 		if op.Means(op.StartsPacemaker, act.Ops...) {
 			restarted = append(restarted, act.Nodes...)
 		}
