@@ -120,9 +120,7 @@ func parseDeviceMember(sec map[string]Section) *DeviceMember {
 		Authority: strings.TrimSpace(sec["authority"].Unchecked()), Valid: strings.Contains(sec["valid"].Unchecked(), "certificate is valid"),
 	}
 	m.ToolErr = cmp.Or(brokenToolErr(sec["daemon"], "corosync-qdevice-tool", "socket"), brokenToolErr(sec["certificate"], "certutil", "_ERROR"))
-	if reach, asked := sec["reach"]; asked {
-		m.Reached = reach.status == 0
-	}
+	m.Reached = sec["reach"].hasSucceeded()
 	if text := sec["daemon"].Unchecked(); strings.Contains(text, ":") {
 		m.Daemon = parseLabels(text)
 	}

@@ -144,7 +144,7 @@ func parseSymptoms(sec map[string]Section) *Symptoms {
 	}
 	s.InterfacesFile, s.HasIfupdown2 = slices.Clone(sec["interfacesfile"].uncheckedBytes()), sec["ifreload"].Unchecked() != ""
 	for i := range 6 {
-		if k, ok := sec[fmt.Sprintf("kept:%d", i)]; ok && k.status == 0 {
+		if k := sec[fmt.Sprintf("kept:%d", i)]; k.hasSucceeded() {
 			s.Kept = append(s.Kept, slices.Clone(k.uncheckedBytes())) // the copy lets go of the rest of the answer in memory
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/format/csync2"
 	"clusterctl/cluster/format/knet"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // Facts is what clusterctl has read from one node, in one round trip. Parts of it may be unknown: ask Knows or Unread
@@ -177,16 +178,11 @@ func (f *Facts) MayRunCorosync() bool {
 	return f.IsUnmanaged || f.Units["corosync"].Running() || f.Units["corosync-qdevice"].Running()
 }
 
-// The units that matter to a cluster node.
-var units = []string{
-	"corosync.service", "corosync-qdevice.service", "pacemaker.service", "sbd.service", "dlm.service",
-	"pve-cluster.service", "pve-ha-lrm.service", "pve-ha-crm.service",
-}
-
 // factsArgs returns the arguments of script/facts.sh: the units, and then the names
 // to resolve.
 func factsArgs(names []string) []string {
-	return append([]string{strings.Join(units, " ")}, names...)
+	units := strings.Join(managedUnits(), ".service ") + ".service"
+	return append([]string{units}, names...)
 }
 
 // maxFacts is the longest output that is accepted from one node, in bytes. In a
@@ -221,7 +217,7 @@ func (a *AnswerCache) ParseFacts(node string, out []byte, sent, received time.Ti
 		f.SkewErr = received.Sub(sent) / 2
 		f.Skew = f.Clock.Sub(sent.Add(f.SkewErr))
 	}
-	f.Corosync, f.Features = parseVersion(text("corosync")), parseFeatures(text("corosync"))
+	f.Corosync, f.Features = parseVersion(text("corosync")), wordsAfter(text("corosync"), "Built-in features:")
 	f.Ciphers = wordsAfter(text("corosync"), "Available crypto ciphers:")
 	if conf, read := sec["conf"]; read {
 		f.Conf = a.sameConf(conf)
@@ -277,8 +273,7 @@ func (a *AnswerCache) ParseFacts(node string, out []byte, sent, received time.Ti
 	_, f.HoldsNoout = sec["noout-down"]
 	f.CephFault = text("noout-fault")
 	f.DownOSDs = slices.Collect(strings.FieldsSeq(text("noout-down")))
-	certified, asked := sec["certified"]
-	f.Certified = asked && certified.status == 0
+	f.Certified = sec["certified"].hasSucceeded()
 	f.SBDSettings = ParseSBDSettings(text("sbd"))
 	f.SBDDisk = len(f.SBDSettings.Disks) > 0
 	f.Holder = parseHolder(sec["holder"].uncheckedBytes())
@@ -318,9 +313,6 @@ func parseVersion(out string) Version {
 	n := func(i int) int { v, _ := strconv.Atoi(m[i]); return v }
 	return Version{n(1), n(2), n(3)}
 }
-
-// parseFeatures reads the line "Built-in features: ..." of corosync -v.
-func parseFeatures(out string) []string { return wordsAfter(out, "Built-in features:") }
 
 // wordsAfter returns the other words of the first line that begins with label.
 func wordsAfter(out, label string) []string {
@@ -396,15 +388,13 @@ func ParseAddrs(out string) []netip.Prefix {
 // ParseHosts reads `getent ahosts NAME`: each address once, in order.
 func ParseHosts(out string) []netip.Addr {
 	var all []netip.Addr
-	seen := map[netip.Addr]bool{}
 	for line := range strings.Lines(out) {
 		fields := strings.Fields(line)
 		if len(fields) == 0 {
 			continue
 		}
-		if a, err := netip.ParseAddr(fields[0]); err == nil && !seen[a] {
-			seen[a] = true
-			all = append(all, a)
+		if a, err := netip.ParseAddr(fields[0]); err == nil {
+			all = lists.AppendNew(all, a)
 		}
 	}
 	return all
@@ -441,7 +431,7 @@ func parseOps(sec map[string]Section) []Entry {
 		e.Trial = describeTrial(sec["trial:"+id].Unchecked(), sec["keeper:"+id].Unchecked())
 		all = append(all, e)
 	}
-	sortEntries(all)
+	slices.SortFunc(all, func(a, b Entry) int { return strings.Compare(a.ID, b.ID) })
 	return all
 }
 

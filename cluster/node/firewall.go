@@ -26,8 +26,8 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 	list := joinAddresses(peers)
 	switch {
 	case f.Table == "firewalld" && packetfilter.IsOutgoing(f.Hook): // zones only filter incoming packets
-		return openingWith(howto.Step(fmt.Sprintf("Allow %s/udp%s in the firewalld policy whose ingress zone is HOST",
-			portRange(from, "-", to), text.OrNothing(" to ", list))))
+		return Opening{ByHand: howto.Step(fmt.Sprintf("Allow %s/udp%s in the firewalld policy whose ingress zone is HOST",
+			portRange(from, "-", to), text.OrNothing(" to ", list)))}
 	case f.Table == "firewalld": // firewalld may not let other programs change its table
 		return openFirewalld(from, to, f.zoneOf(device), peers)
 	case f.hasChainNamed("ufw-"), f.hasChainNamed("ufw6-"):
@@ -37,12 +37,12 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 	case f.Table == proxmoxTable:
 		return f.openProxmox(portRange(from, ":", to), list, "systemctl stop proxmox-firewall")
 	case f.Family == "":
-		return openingWith(howto.Join(
+		insert := fmt.Sprintf("%s -I %s%s -p udp --dport %s -j ACCEPT",
+			f.iptablesProgram(), cmp.Or(f.base, f.Chain), text.OrNothing(f.byDirection(" -s ", " -d "), list), portRange(from, ":", to))
+		return Opening{Commands: []string{insert}, ByHand: howto.Join(
 			howto.If("To make the new firewall rule persistent on Debian, run this on the node",
 				howto.Shell("netfilter-persistent save")),
-			howto.If("On Red Hat, run this instead", howto.Shell("service iptables save"))),
-			fmt.Sprintf("%s -I %s%s -p udp --dport %s -j ACCEPT",
-				f.iptablesProgram(), cmp.Or(f.base, f.Chain), text.OrNothing(f.byDirection(" -s ", " -d "), list), portRange(from, ":", to)))
+			howto.If("On Red Hat, run this instead", howto.Shell("service iptables save")))}
 	}
 	rule := fmt.Sprintf("udp dport %s accept", portRange(from, "-", to))
 	if len(peers) > 0 {
@@ -57,7 +57,7 @@ func (f Filter) OpeningFor(from, to int, device string) Opening {
 	}
 	table, chain := f.Family+" "+f.Table, cmp.Or(f.base, f.Chain)
 	persist := fmt.Sprintf("If table %s is loaded at boot, also add %q at the top of chain %s in the file that defines it", table, rule, chain)
-	return openingWith(howto.If(persist), fmt.Sprintf("nft insert rule %s %s %s", table, chain, rule))
+	return Opening{Commands: []string{fmt.Sprintf("nft insert rule %s %s %s", table, chain, rule)}, ByHand: howto.If(persist)}
 }
 
 // proxmoxTable has the host's rules if Proxmox VE's firewall uses nftables.
@@ -67,13 +67,9 @@ const proxmoxTable = "proxmox-firewall"
 func (f Filter) openProxmox(ports, peers, stopCommand string) Opening {
 	rule := fmt.Sprintf("%s ACCEPT%s -p udp -dport %s",
 		f.byDirection("IN", "OUT"), text.OrNothing(f.byDirection(" -source ", " -dest "), peers), ports)
-	return openingWith(howto.Join(
+	return Opening{ByHand: howto.Join(
 		howto.Step(fmt.Sprintf("Add the line %q as the first rule under [RULES] in /etc/pve/local/host.fw on the node", rule)),
-		howto.If("If /etc/pve is read-only there, turn the firewall off with `"+stopCommand+"` first, and start it again after the edit")))
-}
-
-func openingWith(byHand howto.Remedy, commands ...string) Opening {
-	return Opening{Commands: commands, ByHand: byHand}
+		howto.If("If /etc/pve is read-only there, turn the firewall off with `"+stopCommand+"` first, and start it again after the edit"))}
 }
 
 // HowTo returns the opening as a remedy.
@@ -120,7 +116,7 @@ func (f Filter) openUfw(ports, device string, peers []netip.Addr) Opening {
 	var o Opening
 	add := func(addresses string) {
 		o.Commands = append(o.Commands, fmt.Sprintf("ufw %s %s%s %s port %s proto udp",
-			verb, f.byDirection("in", "out"), onDevice(device), addresses, ports))
+			verb, f.byDirection("in", "out"), text.OrNothing(" on ", device), addresses, ports))
 	}
 	if len(peers) == 0 {
 		add("to any")
@@ -157,13 +153,6 @@ func joinAddresses(addresses []netip.Addr) string {
 		texts = append(texts, a.String())
 	}
 	return strings.Join(texts, ",")
-}
-
-func onDevice(device string) string {
-	if device == "" {
-		return ""
-	}
-	return " on " + device
 }
 
 // portRange is a port range as a rule has it, with "-" or ":" between the ports.

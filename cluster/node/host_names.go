@@ -3,6 +3,8 @@ package node
 import (
 	"regexp"
 	"strings"
+
+	"clusterctl/cluster/format/hosts"
 )
 
 // HostOf returns the host in [user@]host[:port].
@@ -29,8 +31,7 @@ func CutLast(s, sep string) (before, after string, found bool) {
 
 // IsHostname reports whether name is hostname or its first label.
 func IsHostname(hostname, name string) bool {
-	label, _, _ := strings.Cut(hostname, ".")
-	return strings.EqualFold(name, hostname) || strings.EqualFold(name, label)
+	return strings.EqualFold(name, hostname) || strings.EqualFold(name, hosts.FirstLabel(hostname))
 }
 
 // SameHost reports whether two names are equal, or one is the first label of
@@ -39,9 +40,7 @@ func SameHost(a, b string) bool { return IsHostname(a, b) || IsHostname(b, a) }
 
 // SameLabel reports whether the first labels of two host names are equal.
 func SameLabel(a, b string) bool {
-	a, _, _ = strings.Cut(a, ".")
-	b, _, _ = strings.Cut(b, ".")
-	return strings.EqualFold(a, b)
+	return strings.EqualFold(hosts.FirstLabel(a), hosts.FirstLabel(b))
 }
 
 var domainName = regexp.MustCompile(`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+$`)

@@ -191,10 +191,6 @@ func EndedOperations(facts []*Facts) map[string]Phase {
 	return done
 }
 
-func sortEntries(es []Entry) {
-	slices.SortFunc(es, func(a, b Entry) int { return strings.Compare(a.ID, b.ID) })
-}
-
 // Past is a finished operation in a node's journal. Conf is the corosync.conf
 // that the node had when the operation began, or nil if it had none.
 type Past struct {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -76,12 +77,7 @@ func parseLinkStats(sec map[string]Section) ([]LinkStat, error) {
 	for _, s := range found {
 		all = append(all, *s)
 	}
-	slices.SortFunc(all, func(a, b LinkStat) int {
-		if a.Peer != b.Peer {
-			return int(a.Peer) - int(b.Peer)
-		}
-		return a.Link - b.Link
-	})
+	slices.SortFunc(all, func(a, b LinkStat) int { return cmp.Or(cmp.Compare(a.Peer, b.Peer), a.Link-b.Link) })
 	return all, nil
 }
 

@@ -35,14 +35,9 @@ func managedPaths() []string {
 	return append(paths, csync2.ConfigPatterns()...)
 }
 
-// managedUnits returns the units that a plan may start, stop, enable or disable on
-// a node.
+// managedUnits returns the units that matter to a cluster node. A plan may start, stop, enable or disable only these.
 func managedUnits() []string {
-	names := make([]string, len(units))
-	for i, unit := range units {
-		names[i] = strings.TrimSuffix(unit, ".service")
-	}
-	return names
+	return []string{"corosync", "corosync-qdevice", "pacemaker", "sbd", "dlm", "pve-cluster", "pve-ha-lrm", "pve-ha-crm"}
 }
 
 // isManaged reports whether clusterctl manages the path and the unit of an
@@ -85,10 +80,8 @@ func (p *Plan) Check() error {
 		if was.Baseline == nil {
 			continue
 		}
-		for _, unit := range slices.Concat(was.Baseline.Running, was.Baseline.Enabled) { // remedies name them in commands
-			if !slices.Contains(managedUnits(), unit) {
-				return fmt.Errorf("%q is not managed by clusterctl", unit)
-			}
+		if err := checkUnits(slices.Concat(was.Baseline.Running, was.Baseline.Enabled)); err != nil { // remedies name them in commands
+			return err
 		}
 	}
 	for _, s := range p.Steps {
@@ -117,7 +110,11 @@ func checkOp(o Op) error {
 	if !isManaged(o) {
 		return fmt.Errorf("%q is not managed by clusterctl", o.Path+o.Unit)
 	}
-	for _, unit := range op.HeldUnitsOf(o) {
+	return checkUnits(op.HeldUnitsOf(o))
+}
+
+func checkUnits(units []string) error {
+	for _, unit := range units {
 		if !slices.Contains(managedUnits(), unit) {
 			return fmt.Errorf("%q is not managed by clusterctl", unit)
 		}

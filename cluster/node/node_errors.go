@@ -78,16 +78,7 @@ func JoinErrors(errs ...error) error {
 }
 
 // onePerLine returns the errors as text, one on each line.
-func onePerLine(errs []error) string {
-	s := ""
-	for i, err := range errs {
-		if i > 0 {
-			s += "\n"
-		}
-		s += err.Error()
-	}
-	return s
-}
+func onePerLine(errs []error) string { return errors.Join(errs...).Error() }
 
 // WrapError adds the node's name to err, unless err has it already.
 func WrapError(node string, err error) error { return WrapStepError(node, "", err) }

@@ -112,7 +112,7 @@ func parsePVE(sec map[string]Section) *PVE {
 			p.Version = f.ConfigVersion()
 		}
 	}
-	if s, ok := sec["pvedatacenter"]; ok && s.status == 0 {
+	if s := sec["pvedatacenter"]; s.hasSucceeded() {
 		p.Datacenter = s.uncheckedBytes()
 	}
 	for line := range strings.Lines(sec["pveguests"].Unchecked()) {
@@ -127,8 +127,7 @@ func parsePVE(sec map[string]Section) *PVE {
 	if json.Unmarshal(sec["pvelrm"].uncheckedBytes(), &lrm) == nil {
 		p.LRM, p.LRMMode = lrm.State, lrm.Mode
 	}
-	watchdog, asked := sec["watchdog"]
-	p.Watchdog = asked && watchdog.status == 0
+	p.Watchdog = sec["watchdog"].hasSucceeded()
 	var members struct {
 		Nodelist map[string]struct {
 			ID     ID
@@ -146,10 +145,8 @@ func parsePVE(sec map[string]Section) *PVE {
 		p.RecoveredByNode = parseRecovered(sec["pverecovered"].Unchecked())
 		p.Recovered = p.RecoveredByNode[members.Nodelist[members.Nodename].ID]
 	}
-	lent, asked := sec["pvelent"]
-	p.HasKeyCopy = asked && lent.status == 0
-	rootOff, asked := sec["pverootoff"]
-	p.RefusesRoot = asked && rootOff.status == 0
+	p.HasKeyCopy = sec["pvelent"].hasSucceeded()
+	p.RefusesRoot = sec["pverootoff"].hasSucceeded()
 	p.parseTree(sec)
 	if ca := sec["pveca"].uncheckedBytes(); len(ca) > 0 {
 		p.CA = Hash(ca)

@@ -41,6 +41,9 @@ func (s Section) Text(harmless ...int) (string, error) {
 	return string(s.Out), err
 }
 
+// hasSucceeded reports whether the script has run the tool, and that has exited with status 0.
+func (s Section) hasSucceeded() bool { return s.Out != nil && s.status == 0 }
+
 // hasTimedOut goes by the exit statuses of timeout(1).
 func (s Section) hasTimedOut() bool { return s.status == 124 || s.status == killed }
 

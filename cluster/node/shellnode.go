@@ -243,13 +243,12 @@ func (n *shellNode) Do(ctx context.Context, operation string, note Note, ops []O
 		awaited := cmp.Or(op.Awaited(ops, ""), op.AwaitedStep)
 		se.timeout = fmt.Sprintf("timed out after %s waiting for %s", op.ShortDuration(time.Since(began)), awaited)
 	}
-	if statusOf(err) == statusOver {
+	switch statusOf(err) {
+	case statusOver:
 		return ErrOver
-	}
-	if statusOf(err) == statusPending {
+	case statusPending:
 		return pendingError{err}
-	}
-	if statusOf(err) == statusWarned {
+	case statusWarned:
 		return op.WarningError{Text: err.Error()}
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -189,9 +190,7 @@ func lostPackets(answers map[TestPacket]string) problem.Problems {
 		if answer == "there" || packet.ReachableOnly && isUnanswered {
 			continue
 		}
-		if !slices.Contains(links, packet.Link) {
-			links = append(links, packet.Link)
-		}
+		links = lists.AppendNew(links, packet.Link)
 		key := fmt.Sprintf("%d %s", packet.Link, answer)
 		kinds[key] = append(kinds[key], Trouble{From: packet.From, To: packet.To, Port: packet.Port})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/lists"
 )
 
 // Trouble is a fault on the way from one node to another. Value is what was
@@ -48,17 +49,8 @@ func GroupTroubles(ts []Trouble) []TroubleGroup {
 		return []TroubleGroup{troublesTowards(common[0], ts)}
 	}
 	var all []TroubleGroup
-	for len(ts) > 0 {
-		to := ts[0].To
-		var here, rest []Trouble
-		for _, t := range ts {
-			if t.To == to {
-				here = append(here, t)
-			} else {
-				rest = append(rest, t)
-			}
-		}
-		all, ts = append(all, troublesTowards(to, here)), rest
+	for _, towardsOne := range lists.GroupBy(ts, func(t Trouble) string { return t.To }) {
+		all = append(all, troublesTowards(towardsOne[0].To, towardsOne))
 	}
 	return all
 }

@@ -170,10 +170,9 @@ func (o *Operation) Check() error { return o.refused }
 
 // judgeState returns the state of the operation, and the ID of the last step that was begun.
 func (o *Operation) judgeState(running bool) (State, string) {
-	state, reached := StateBegun, -1
+	state := StateBegun
 	for _, log := range o.logs {
 		for _, n := range log {
-			reached = max(reached, o.stepIndex(n.Step))
 			switch {
 			case n.IsUndoing(): // outranks a Done note on a node that was offline during the rollback
 				state = StateUndoing
@@ -185,7 +184,7 @@ func (o *Operation) judgeState(running bool) (State, string) {
 		}
 	}
 	step := ""
-	if reached >= 0 {
+	if reached := o.lastBegun(); reached >= 0 {
 		step = o.entry.Plan.Steps[reached].ID
 	}
 	if running {

@@ -126,12 +126,8 @@ func (r *run) checkNotBegunNodes(ctx context.Context) error {
 			return node.WrapError(name, err)
 		}
 
-		// Only the files are compared.
-		was.Active = false
-		was.Version = 0
-		was.Quorate = false
-		was.Members = nil
-		if what := was.WhatChanged(node.Seen{Conf: f.Conf.Hash, Key: f.Key.Hash}); what != "" {
+		files := node.Seen{Conf: was.Conf, Key: was.Key} // only these are compared
+		if what := files.WhatChanged(node.Seen{Conf: f.Conf.Hash, Key: f.Key.Hash}); what != "" {
 			ps.Add(problem.CodeChanged, name, howto.Step("Roll back the operation", howto.Tool("op", "undo", r.Entry.ID)),
 				"%s has changed since the operation was interrupted", what)
 		}

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/remote"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
@@ -52,14 +52,9 @@ func (r *run) signedRequests(ctx context.Context, nodes []string, clusterName st
 	if err := r.checkArbiterReached(ctx, nodes); err != nil {
 		return "", err
 	}
-	var mu sync.Mutex
-	requests := map[string]string{}
-	err = node.Each(nodes, func(name string) error {
+	requests, err := remote.Collect(nodes, func(name string) (string, error) {
 		request, err := r.Connection(name).Request(ctx, clusterName, authority)
-		mu.Lock()
-		defer mu.Unlock()
-		requests[name] = request
-		return node.WrapError(name, err)
+		return request, node.WrapError(name, err)
 	})
 	if err != nil {
 		return "", err

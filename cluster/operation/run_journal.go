@@ -50,9 +50,6 @@ func (r *run) retireEntries(ctx context.Context) {
 // plan was itself read from a journal, since a plan there does not contain them. A
 // single journal may lack some of the contents.
 func (r *run) loadBlobs(ctx context.Context) error {
-	if len(r.Entry.Plan.Blobs) > 0 || !r.Entry.Plan.NeedsBlobs() {
-		return nil
-	}
 	blobs, err := readBlobs(ctx, r.Entry, r.Connection)
 	if err == nil {
 		r.Entry.Plan.Blobs = blobs
@@ -62,13 +59,14 @@ func (r *run) loadBlobs(ctx context.Context) error {
 
 // Blobs reads the new file contents of the operation from the journals of its nodes, by hash.
 func (o *Operation) Blobs(ctx context.Context, nodes map[string]node.Node) (map[string][]byte, error) {
-	if p := o.entry.Plan; len(p.Blobs) > 0 || !p.NeedsBlobs() {
-		return p.Blobs, nil
-	}
 	return readBlobs(ctx, o.entry, func(name string) node.Node { return nodes[name] })
 }
 
+// readBlobs returns the contents that the entry's plan needs. It asks the nodes only if the plan lacks them.
 func readBlobs(ctx context.Context, entry node.Entry, connection func(name string) node.Node) (map[string][]byte, error) {
+	if p := entry.Plan; len(p.Blobs) > 0 || !p.NeedsBlobs() {
+		return p.Blobs, nil
+	}
 	all := map[string][]byte{}
 	var last error
 	for _, name := range entry.Plan.NodeNames() {

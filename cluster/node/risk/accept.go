@@ -35,9 +35,7 @@ func AcceptFlag(words []string) string {
 		if code, _, _ := strings.Cut(word, ":"); subjects[code] > mostSubjects {
 			word = code
 		}
-		if !slices.Contains(offered, word) {
-			offered = append(offered, word)
-		}
+		offered = lists.AppendNew(offered, word)
 	}
 	return "--accept " + ssh.Quote(strings.Join(offered, ","))
 }

@@ -270,10 +270,7 @@ func (c *Comparison) nodesToStartWith(name string) []string {
 		}
 		active = append(active, other)
 	}
-	if !slices.Contains(active, name) {
-		active = append(active, name)
-	}
-	return active
+	return lists.AppendNew(active, name)
 }
 
 // howToReunite is the remedy for members that all run, but no longer meet.
