@@ -5,13 +5,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"clusterctl/cluster/node/script"
 )
 
 // parseAutoUpdater reads the sections of script/auto_updates.sh. It returns the program that
 // would update corosync unattended, or "".
-func parseAutoUpdater(r *script.Reader[Section]) string {
+func parseAutoUpdater(r *Reader) string {
 	if r.Has("updates:apt") && isAptUpdatingCorosync(r.Text("updates:apt", "apt-config"), r.Text("updates:held", "apt-mark")) {
 		return "unattended-upgrades"
 	}

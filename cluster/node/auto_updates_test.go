@@ -2,8 +2,6 @@ package node
 
 import (
 	"testing"
-
-	"clusterctl/cluster/node/script"
 )
 
 func TestAutomaticUpdatesOfCorosyncAreFound(t *testing.T) {
@@ -30,7 +28,7 @@ func TestAutomaticUpdatesOfCorosyncAreFound(t *testing.T) {
 		for section, text := range tt.sections {
 			sections["updates:"+section] = Section{Out: []byte(text)}
 		}
-		if got := parseAutoUpdater(script.NewReader(sections)); got != tt.want {
+		if got := parseAutoUpdater(NewReader(sections)); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}

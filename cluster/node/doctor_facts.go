@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"clusterctl/cluster/node/script"
 )
 
 // Symptoms are the signs of trouble on a node. doctor reads them in the same round trip as the Facts.
@@ -99,8 +97,8 @@ func parseSymptoms(sec map[string]Section) *Symptoms {
 	if _, ok := sec["service"]; !ok {
 		return nil
 	}
-	r := script.NewReader(sec)
-	s := &Symptoms{Filter: ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...)), Test: parseTest(sec["test"].Unchecked())}
+	r := NewReader(sec)
+	s := &Symptoms{Filter: ParseFilter(r.Text("filter", "nft or iptables", NoPacketFilter...)), Test: parseTest(sec["test"].Unchecked())}
 	if _, asked := sec["daemon"]; asked {
 		s.Device = parseDeviceMember(sec)
 	}

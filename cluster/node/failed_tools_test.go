@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"clusterctl/cluster/node/script"
 	"clusterctl/internal/howto"
 	"clusterctl/ssh"
 )
@@ -13,7 +12,7 @@ import (
 func exited(status int, out string) Section { return Section{status: status, Out: []byte(out)} }
 
 func TestAReaderKeepsEachFailure(t *testing.T) {
-	r := script.NewReader(map[string]Section{"found": exited(1, "a"), "late": exited(124, "half")})
+	r := NewReader(map[string]Section{"found": exited(1, "a"), "late": exited(124, "half")})
 	if got := r.Text("found", "grep", 1) + r.Optional("absent", "ss"); got != "a" || r.Err() != nil {
 		t.Fatalf("got %q, %v", got, r.Err())
 	}

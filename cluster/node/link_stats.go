@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/node/script"
 	"clusterctl/quorum"
 )
 
@@ -50,7 +49,7 @@ func parseLinkStats(sec map[string]Section) ([]LinkStat, error) {
 			at(p.Peer, p.Link).MTU = p.MTU
 		}
 	}
-	r := script.NewReader(sec)
+	r := NewReader(sec)
 	stats := r.Optional("stats", "corosync-cmapctl -m stats", 1) // corosync 2 has no -m
 	if r.Err() != nil {
 		return nil, r.Err()

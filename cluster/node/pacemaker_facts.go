@@ -47,7 +47,7 @@ func (f *Facts) parsePacemaker(sec map[string]Section) {
 		return
 	}
 	state, err := crm.Parse(answer.uncheckedBytes())
-	r := script.NewReader(sec)
+	r := NewReader(sec)
 	watchdog := r.Optional("sbdfencing", "cibadmin", statusNoSuchObject, statusNoSuchObjectV1)
 	err = cmp.Or(err, r.Err())
 	if err != nil {

@@ -72,7 +72,7 @@ func (s simulator) settle(ctx context.Context, cib string, options ...string) (r
 	if err != nil {
 		return rest{}, err
 	}
-	answer := script.NewReader(sections)
+	answer := node.NewReader(sections)
 	answer.Text("status", "crm_simulate")
 	r, state := rest{cib: answer.Text("cib", "cat")}, answer.Text("state", "crm_mon")
 	if answer.Err() != nil {

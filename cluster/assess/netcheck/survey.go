@@ -67,7 +67,7 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 	s := &Survey{devices: map[string]device{}, on: map[netip.Addr]string{}, resolved: map[string][]netip.Addr{},
 		bondModes: map[string]string{}, atBoot: map[netip.Addr]string{}, libraries: map[string]string{},
 		Storage: map[netip.Addr]bool{}, temporary: map[netip.Addr]bool{}, stack: nic.Stack{}}
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	// bash reads these without a tool, except for the names: one that is not resolved is a finding.
 	text := func(name string) string { return sec[name].Unchecked() }
 	for name := range sec {
@@ -120,7 +120,7 @@ func ParseSurvey(sec map[string]node.Section) *Survey {
 	}
 	datacenter := r.Optional("datacenter", "read datacenter.cfg", 1) // it need not exist
 	s.Migration, _ = netip.ParsePrefix(migration.ParseDatacenter([]byte(datacenter)).ReadMigration().Network)
-	s.filter = node.ParseFilter(r.Text("filter", "nft or iptables", script.NoPacketFilter...))
+	s.filter = node.ParseFilter(r.Text("filter", "nft or iptables", node.NoPacketFilter...))
 	s.bondFaults, s.firstNames = node.FindBondFaults(sec), parseAltNames(r.Text("links", "ip link"))
 	s.parseInterfaces([]byte(text("interfaces")))
 	s.Boot = bootnet.Parse(sec)

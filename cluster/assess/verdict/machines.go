@@ -36,7 +36,7 @@ func ParseMachine(sec map[string]node.Section) Machine {
 	// Unchecked: bash lists the guests without a tool.
 	m := Machine{Guests: strings.Fields(sec["guests"].Unchecked()), Ceph: ceph.ParseHost(sec)}
 
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	m.EnabledUnits = strings.Fields(r.Optional("enabled", "crm_node or cibadmin"))
 	m.EnabledErr = r.Err()
 	return m

@@ -43,7 +43,7 @@ func (c *cluster) readRoutes(ctx context.Context, nodes map[string]node.Node) {
 		return remote.Read(ctx, nodes[name], command)
 	})
 	for name, sec := range answers {
-		answer := script.NewReader(sec)
+		answer := node.NewReader(sec)
 		connection := answer.Text("connection", "ss")
 		var neighbours string
 		if c.v.IsPVE() { // the arbiter may be a guest

@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
-	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
@@ -30,7 +29,7 @@ type IPv6State struct {
 }
 
 // parseIPv6 reads a part of the output of script/network.sh.
-func parseIPv6(r, sockets *script.Reader[node.Section]) IPv6State {
+func parseIPv6(r, sockets *node.Reader) IPv6State {
 	setting := strings.TrimSpace(r.Optional("ipv6off", "read disable_ipv6", 1)) // a kernel without IPv6 has no such file
 	s := IPv6State{IsMissing: setting == "", IsOff: setting != "0", HasFile: r.Has("ipv6file"), File: r.Optional("ipv6file", "read "+IPv6Path)}
 	if s.IsMissing {

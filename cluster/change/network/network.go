@@ -115,7 +115,7 @@ func Parse(out []byte) (Host, error) {
 		n.Programs = []ifupdown.Program{ifupdown.Ifupdown2}
 		n.Version = strings.TrimPrefix(version, "ifupdown2:")
 	}
-	r, sockets := script.NewReader(sec), script.NewReader(sec)
+	r, sockets := node.NewReader(sec), node.NewReader(sec)
 	n.survey, n.IPv6 = *netcheck.ParseSurvey(sec), parseIPv6(r, sockets)
 	sockets.Text("storage", "ss") // the survey does without it, but a change must not take an address from under a mount
 	for words := range netcheck.RowsOf(sec["login"].Unchecked(), 4) {

@@ -126,7 +126,7 @@ var (
 // ParseAddressUses reads the output of script/address_uses.sh.
 func ParseAddressUses(out []byte) AddressUses {
 	sec, err := node.ParseSections(out)
-	uses, r := AddressUses{boot: sec}, script.NewReader(sec)
+	uses, r := AddressUses{boot: sec}, node.NewReader(sec)
 	for _, ref := range referencesIn(r.Text("monitors", "read ceph.conf")) {
 		uses.monitors = append(uses.monitors, ref.host)
 	}

@@ -162,7 +162,7 @@ func ParseNameAnswer(out []byte) (map[string]node.Section, error) {
 	}
 
 	const noMatch, noFile = 1, 2
-	r := script.NewReader(sections)
+	r := node.NewReader(sections)
 	r.Optional("cib", "cibadmin")
 	r.Optional("pcs", "grep", noMatch, noFile)
 	r.Optional("firewall", "grep", noMatch, noFile)

@@ -101,7 +101,7 @@ func (f *fetcher) read(ctx context.Context) error {
 	if unlogged != "" && (files.corosync.IsZero() || files.corosync.After(f.Start)) {
 		f.addGap(earlier(files.corosync, f.End), unlogged+", and no timestamped log file covers this period", remedy)
 	}
-	tools := script.NewReader(answer)
+	tools := node.NewReader(answer)
 	tools.Optional("journalctl", "journalctl")
 	return f.checkJournal(journalBegins, files, answer["persistent"].Unchecked() != "", tools.Err())
 }

@@ -66,7 +66,7 @@ func parseVersions(sections map[string]node.Section) (Records, error) {
 	for i := range packageNames {
 		someAreMissing = append(someAreMissing, i+1)
 	}
-	answer := script.NewReader(sections)
+	answer := node.NewReader(sections)
 	r := Records{Kernel: strings.TrimSpace(answer.Text("kernel", "read the kernel version"))}
 	for line := range strings.Lines(answer.Optional("packages", "list the installed packages", someAreMissing...)) {
 		if words := strings.Fields(line); len(words) == 3 && words[0] == "installed" {

@@ -67,14 +67,14 @@ func Read(ctx context.Context, machines []view.Node, nodes map[string]node.Node)
 	})
 }
 
-type reader = script.Reader[node.Section]
+type reader = node.Reader
 
 // noMatch is the exit status of grep and compgen when they find nothing.
 const noMatch = 1
 
 // Parse reads the sections of script/boot_network.sh.
 func Parse(sec map[string]node.Section) Config {
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	if !r.Has("boot-user") {
 		return Config{}
 	}

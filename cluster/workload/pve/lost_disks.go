@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/migration"
 	"clusterctl/internal/howto"
@@ -22,7 +21,7 @@ type lostDisk struct {
 
 // parseLostDisks reads the answer of list_lost_disks in guest_disks.sh.
 func parseLostDisks(sec map[string]node.Section) (disks []lostDisk, err error) {
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	for line := range strings.Lines(r.Optional("lost-disks", "the storage plugins")) {
 		if words := strings.Fields(line); len(words) == 3 {
 			disks = append(disks, lostDisk{guest: words[0], volume: words[1], isMissing: words[2] == "missing"})

@@ -73,7 +73,7 @@ func parseMember(out []byte, targets []string) *member {
 	if err != nil {
 		return &member{err: err}
 	}
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	m := &member{ssh: migration.ParseSSHState(sec, targets), unconfigured: map[string]string{}, servesOldCertificate: r.Has("old-certificate")}
 	m.skipped = strings.Fields(r.Optional("skipped", "list the guests with onboot"))
 	m.missing = strings.Fields(r.Text("missing", "check for missing files"))
@@ -96,7 +96,7 @@ func parseMember(out []byte, targets []string) *member {
 
 // findOpenSSLFailure returns why openssl has not answered. 1 and 2 are its own statuses for a bad certificate or key.
 func findOpenSSLFailure(sec map[string]node.Section) error {
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	for _, name := range []string{"verify", "certificate-key", "own-key"} {
 		if r.Has(name) {
 			r.Text(name, "openssl", 1, 2)
@@ -269,7 +269,7 @@ func (members Members) addLoginFaults(faults []migration.Fault) []migration.Faul
 
 // parseInactiveStorage reads the tables of pvesm status, whose columns begin with the name, the type and the status.
 func parseInactiveStorage(sec map[string]node.Section) (ids []string, err error) {
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	for line := range strings.Lines(r.Optional("storage", "pvesm status")) {
 		if columns := strings.Fields(line); len(columns) > 2 && columns[2] == "inactive" {
 			ids = append(ids, columns[0])

@@ -194,7 +194,7 @@ func decodeByGuest[T interface{ guest() string }](text string) (map[string]T, er
 
 // parseHost reads the answer of look_at_guests. It leaves out a guest that is only arriving from another node.
 func parseHost(sec map[string]node.Section, name string, homes map[string]string) (*Host, error) {
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	text := func(section string) string { return r.Text(section, "read "+section) }
 	qemu := sec["qemu"].Unchecked() // a node without a working QEMU takes no VM
 	if strings.Contains(text("guests"), "vm:") {

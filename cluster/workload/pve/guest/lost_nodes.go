@@ -141,7 +141,7 @@ func parseLostNodes(site *Site, names []string, answers map[string]remote.Sectio
 		l.members[name] = answer
 	}
 
-	r := script.NewReader(answers[reader])
+	r := node.NewReader(answers[reader])
 	for _, name := range names {
 		certificate := answers[reader]["certificate:"+name].Unchecked() // the directory may have none
 		l.Nodes = append(l.Nodes, LostNode{
@@ -157,7 +157,7 @@ func parseLostNodes(site *Site, names []string, answers map[string]remote.Sectio
 var replicaSnapshot = regexp.MustCompile(`(?m)^(\S+)@__replicate_\d+-\d+_(\d+)__$`)
 
 func parseLostAnswer(sec remote.Sections) (lostAnswer, error) {
-	r, zfs := script.NewReader(sec), script.NewReader(sec)
+	r, zfs := node.NewReader(sec), node.NewReader(sec)
 	answer := lostAnswer{running: strings.Fields(r.Text("guests", "list guests")), replicaAges: map[string]int64{}}
 	now, err := strconv.ParseInt(strings.TrimSpace(r.Text("clock", "date")), 10, 64)
 	if r.Err() != nil {

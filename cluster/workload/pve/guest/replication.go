@@ -14,7 +14,6 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
-	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
@@ -105,7 +104,7 @@ type jobState struct {
 // parseReplicationState reads the answer of look_at_ha. Its errors count only where there is a job.
 func parseReplicationState(sec map[string]node.Section) replicationState {
 	const inactive, noSuchUnit = 3, 4
-	r, zfs := script.NewReader(sec), script.NewReader(sec)
+	r, zfs := node.NewReader(sec), node.NewReader(sec)
 	state := replicationState{datasets: map[string]bool{}}
 	decodeErr := json.Unmarshal([]byte(cmp.Or(r.Text("replication", "read pve-replication-state.json"), "{}")), &state.jobs)
 	now, clockErr := strconv.ParseInt(r.Text("replication-clock", "date"), 10, 40)

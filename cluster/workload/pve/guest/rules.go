@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/pveconf"
 )
@@ -35,7 +34,7 @@ type haAnswer struct {
 }
 
 func parseHAAnswer(sec map[string]node.Section) haAnswer {
-	r := script.NewReader(sec)
+	r := node.NewReader(sec)
 	text := r.Optional("ha-rules", "query pve-ha-manager")
 	answer := haAnswer{err: r.Err(), countsAllGuests: sec["ha-counts-all"].Unchecked() != ""} // grep fails with older versions
 	if text != "" {

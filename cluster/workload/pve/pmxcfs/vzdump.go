@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/lists"
 )
@@ -25,7 +24,7 @@ type VzdumpDefaults struct {
 func ParseVzdumpDefaults(sections map[string]node.Section) (d VzdumpDefaults, err error) {
 	d.release = ParseRelease(sections)
 
-	r := script.NewReader(sections)
+	r := node.NewReader(sections)
 	defaults := map[string]string{}
 	for line := range strings.Lines(r.Optional("vzdump", "/etc/vzdump.conf", 1)) {
 		key, value := pveconf.SplitGuestLine(line)

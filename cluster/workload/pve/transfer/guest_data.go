@@ -50,7 +50,7 @@ func readGuestData(ctx context.Context, n node.Node) guestData {
 		return guestData{err: err}
 	}
 
-	r := script.NewReader(sections)
+	r := node.NewReader(sections)
 	data := guestData{
 		running: strings.Fields(r.Text("running", "the list of running guests")),
 		paused:  strings.Fields(r.Text("paused", "QEMU")),

@@ -1,24 +1,19 @@
-package script
+package node
 
 import "fmt"
 
-// Section is one record of a script's answer. It stands for node.Section, whose package imports this one.
-type Section interface {
-	Text(harmless ...int) (string, error)
-}
-
 // Reader reads several sections of an answer, and keeps their errors for one check at the end.
-type Reader[S Section] struct {
-	sections map[string]S
+type Reader struct {
+	sections map[string]Section
 	Failures []error
 }
 
-// NewReader returns a Reader for the result of node.ParseSections.
-func NewReader[S Section](sections map[string]S) *Reader[S] { return &Reader[S]{sections: sections} }
+// NewReader returns a Reader for the result of ParseSections.
+func NewReader(sections map[string]Section) *Reader { return &Reader{sections: sections} }
 
 // Text returns a section that the script always writes. If its tool has failed, it notes that and returns "".
 // source names the tool or file for the admin, and harmless lists the exit statuses that are no failure.
-func (r *Reader[S]) Text(name, source string, harmless ...int) string {
+func (r *Reader) Text(name, source string, harmless ...int) string {
 	text, err := r.sections[name].Text(harmless...)
 	if err != nil {
 		r.Failures = append(r.Failures, fmt.Errorf("%s: %w", source, err))
@@ -28,7 +23,7 @@ func (r *Reader[S]) Text(name, source string, harmless ...int) string {
 }
 
 // Optional is Text for a section that the script leaves out where it does not apply.
-func (r *Reader[S]) Optional(name, source string, harmless ...int) string {
+func (r *Reader) Optional(name, source string, harmless ...int) string {
 	if !r.Has(name) {
 		return ""
 	}
@@ -36,13 +31,13 @@ func (r *Reader[S]) Optional(name, source string, harmless ...int) string {
 }
 
 // Has reports whether the answer has a section.
-func (r *Reader[S]) Has(name string) bool {
+func (r *Reader) Has(name string) bool {
 	_, exists := r.sections[name]
 	return exists
 }
 
 // Err returns the first failure, or nil.
-func (r *Reader[S]) Err() error {
+func (r *Reader) Err() error {
 	if len(r.Failures) == 0 {
 		return nil
 	}
