@@ -46,7 +46,7 @@ func (s *State) Baseline() *Baseline {
 		if n.Unclean {
 			b.Unclean = append(b.Unclean, n.Name)
 		}
-		if count := s.countFencings(n.Name, "success"); count > 0 {
+		if count := s.CountFencings(n.Name, "success"); count > 0 {
 			b.Fenced[n.Name] = count
 		}
 	}
@@ -61,7 +61,8 @@ func (r Resource) works() bool {
 	return !r.Failed && r.Pending != "Stopping" && (r.IsActive() || r.Pending == "Starting")
 }
 
-func (s *State) countFencings(node, status string) int {
+// CountFencings returns how many attempts to fence a node have a status.
+func (s *State) CountFencings(node, status string) int {
 	count := 0
 	for _, e := range s.FenceEvents {
 		if e.Target == node && e.Status == status && e.Action != "on" {
@@ -141,13 +142,13 @@ func (b *Baseline) DamageIn(s *State) Damage {
 // findFencing returns how far the fencing of a node has come. Its Text is "" if there is none.
 func (b *Baseline) findFencing(s *State, n Node) Fencing {
 	switch isUnclean := n.Unclean && s.Fencing; {
-	case s.countFencings(n.Name, "pending") > 0:
+	case s.CountFencings(n.Name, "pending") > 0:
 		return Fencing{Node: n, Text: "Pacemaker is fencing " + n.Name}
-	case isUnclean && s.countFencings(n.Name, "failed") > 0:
+	case isUnclean && s.CountFencings(n.Name, "failed") > 0:
 		return Fencing{Node: n, Text: n.Name + " is unclean, and Pacemaker failed to fence it"}
 	case isUnclean:
 		return Fencing{Node: n, Text: n.Name + " is unclean, and Pacemaker is about to fence it"}
-	case s.countFencings(n.Name, "success") > b.Fenced[n.Name]:
+	case s.CountFencings(n.Name, "success") > b.Fenced[n.Name]:
 		return Fencing{Node: n, Text: "Pacemaker has fenced " + n.Name, IsOver: true}
 	}
 	return Fencing{}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // CIB is Pacemaker's configuration as XML. Its edits leave all other bytes as they are.
@@ -82,7 +81,7 @@ func (c *CIB) Version() []int {
 func (c *CIB) EnablesFencing() bool {
 	return !slices.ContainsFunc(c.elements, func(e cibElement) bool {
 		isSwitch := e.path == propertyPath && slices.Contains([]string{"stonith-enabled", "fencing-enabled"}, e.attribute("name"))
-		return isSwitch && !slices.Contains([]string{"true", "on", "yes", "y", "1"}, strings.ToLower(e.attribute("value")))
+		return isSwitch && !IsTrue(e.attribute("value"))
 	})
 }
 

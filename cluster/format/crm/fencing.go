@@ -64,10 +64,7 @@ func ParseFencing(cib []byte) (FenceConfig, error) {
 		return FenceConfig{}, errors.New("the CIB is too large or is not valid XML")
 	}
 	root.Children = slices.DeleteFunc(root.Children, func(e *cibTree) bool { return e.XMLName.Local == "status" })
-	r := fencingReader{FenceConfig{NodeAttributes: map[string]Pairs{}}, settingsReader{byID: map[string]*cibTree{}}}
-	for _, e := range root.all() {
-		r.index.byID[e.XMLName.Local+" "+e.get("id")] = e
-	}
+	r := fencingReader{FenceConfig{NodeAttributes: map[string]Pairs{}}, indexOf(&root)}
 	r.read(&root, nil)
 	slices.SortStableFunc(r.Levels, func(a, b FenceLevel) int { return cmp.Compare(a.Index, b.Index) })
 	return r.FenceConfig, nil
@@ -75,7 +72,7 @@ func ParseFencing(cib []byte) (FenceConfig, error) {
 
 type fencingReader struct {
 	FenceConfig
-	index settingsReader
+	cibIndex
 }
 
 // read reads an element and all below it. outer has the group and the clone that it is in.
@@ -92,7 +89,7 @@ func (r *fencingReader) read(e *cibTree, outer []*cibTree) {
 	case "group", "clone", "master":
 		outer = append([]*cibTree{e}, outer...)
 	case "primitive":
-		if agent := cmp.Or(r.index.byID["template "+e.get("template")], e); agent.get("class") == "stonith" {
+		if agent := cmp.Or(r.byID["template "+e.get("template")], e); agent.get("class") == "stonith" {
 			parameters := r.readPairs("instance_attributes", append([]*cibTree{e, agent}, outer...)...)
 			r.Devices = append(r.Devices, FenceDevice{e.get("id"), agent.get("type"), parameters, shortestMonitor(e)})
 		}
@@ -110,17 +107,12 @@ func (r *fencingReader) read(e *cibTree, outer []*cibTree) {
 func (r *fencingReader) readPairs(tag string, owners ...*cibTree) Pairs {
 	var pairs Pairs
 	for _, owner := range owners {
-		var sets []*cibTree
-		for _, set := range owner.Children {
-			if set.XMLName.Local == tag {
-				sets = append(sets, r.index.referredBy(set))
-			}
-		}
+		sets := r.children(owner, tag)
 		slices.SortStableFunc(sets, func(a, b *cibTree) int { return cmp.Compare(rankOfSet(b), rankOfSet(a)) })
 		for _, set := range sets {
 			hasRule := slices.ContainsFunc(set.Children, func(e *cibTree) bool { return e.XMLName.Local == "rule" })
 			for _, e := range set.Children {
-				source := r.index.referredBy(e)
+				source := r.referredBy(e)
 				name := cmp.Or(e.get("name"), source.get("name"))
 				if name != "" && !slices.ContainsFunc(pairs, func(p Pair) bool { return p.Name == name }) {
 					pairs = append(pairs, Pair{source.get("id"), name, source.get("value"), hasRule})

@@ -97,15 +97,19 @@ func indexOf(root *cibTree) cibIndex {
 func (x cibIndex) children(e *cibTree, tag string) []*cibTree {
 	var found []*cibTree
 	for _, child := range e.Children {
-		if child.XMLName.Local != tag {
-			continue
+		if child.XMLName.Local == tag {
+			found = append(found, x.referredBy(child))
 		}
-		if id := child.get("id-ref"); id != "" {
-			child = cmp.Or(x.byID[tag+" "+id], child)
-		}
-		found = append(found, child)
 	}
 	return found
+}
+
+// referredBy returns the element that an id-ref stands for, or else the element itself.
+func (x cibIndex) referredBy(e *cibTree) *cibTree {
+	if e.get("id-ref") == "" {
+		return e
+	}
+	return cmp.Or(x.byID[e.XMLName.Local+" "+e.get("id-ref")], e)
 }
 
 func (l *Layout) readPrimitives(e *cibTree, outer []*cibTree) {

@@ -46,10 +46,7 @@ func ParseConfiguration(cib []byte) (Configuration, error) {
 		return Configuration{}, fmt.Errorf("failed to parse the CIB: %w", err)
 	}
 	root.Children = slices.DeleteFunc(root.Children, func(e *cibTree) bool { return e.XMLName.Local == "status" })
-	r := settingsReader{byID: map[string]*cibTree{}, isListed: map[*cibTree]bool{}}
-	for _, e := range root.all() {
-		r.byID[e.XMLName.Local+" "+e.get("id")] = e
-	}
+	r := settingsReader{cibIndex: indexOf(&root), isListed: map[*cibTree]bool{}}
 	r.readResources(&root, nil)
 	for _, e := range root.all() {
 		if !r.isListed[e] {
@@ -61,7 +58,7 @@ func ParseConfiguration(cib []byte) (Configuration, error) {
 
 type settingsReader struct {
 	Configuration
-	byID     map[string]*cibTree // by tag and id
+	cibIndex
 	isListed map[*cibTree]bool
 }
 
@@ -96,14 +93,6 @@ func (r *settingsReader) readParameters(source *cibTree, d Definition) {
 			}
 		}
 	}
-}
-
-// referredBy returns the element that an id-ref stands for, or else the element itself.
-func (r *settingsReader) referredBy(e *cibTree) *cibTree {
-	if e.get("id-ref") == "" {
-		return e
-	}
-	return cmp.Or(r.byID[e.XMLName.Local+" "+e.get("id-ref")], e)
 }
 
 func (r *settingsReader) add(e *cibTree, attribute string, d Definition) {

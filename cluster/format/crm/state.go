@@ -81,7 +81,7 @@ type Ban struct {
 }
 
 // IsAbsolute reports whether the score is -INFINITY. A higher one is only a preference.
-func (b Ban) IsAbsolute() bool { return b.Score <= -1000000 }
+func (b Ban) IsAbsolute() bool { return b.Score <= -infiniteScore }
 
 // Resource is a primitive, or one instance of it in a clone or a bundle.
 type Resource struct {

@@ -21,17 +21,8 @@ func AddChanges(e *risk.Effects, before, now *view.View) {
 		}
 	}
 	for _, n := range was.Nodes {
-		if n.Type != "remote" && countFencings(is, n.Name) > countFencings(was, n.Name) {
+		if n.Type != "remote" && is.CountFencings(n.Name, "success") > was.CountFencings(n.Name, "success") {
 			e.AddFenced(listedName(before, n.Name))
 		}
 	}
-}
-
-func countFencings(s *crm.State, target string) (count int) {
-	for _, event := range s.FenceEvents {
-		if event.Target == target && event.Status == "success" && event.Action != "on" {
-			count++
-		}
-	}
-	return count
 }
