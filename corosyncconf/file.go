@@ -199,3 +199,8 @@ func (f *File) sectionsAt(path string) []*Section {
 	}
 	return found
 }
+
+// TotemValue returns the value that corosync uses for a key directly in the totem sections.
+func (f *File) TotemValue(key string) (value string, isSet bool) {
+	return f.settingsAt("totem").lookup(key)
+}

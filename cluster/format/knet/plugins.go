@@ -36,21 +36,13 @@ func Needed(conf *corosyncconf.File, features []string) []Plugin {
 
 	var plugins []Plugin
 	if cipher, hash := totem.CryptoWith(features); cipher != "none" || hash != "none" {
-		plugins = append(plugins, Plugin("crypto_"+cmp.Or(totemValue(conf, "crypto_model"), "nss")+".so"))
+		model, _ := conf.TotemValue("crypto_model")
+		plugins = append(plugins, Plugin("crypto_"+cmp.Or(model, "nss")+".so"))
 	}
-	if model := totemValue(conf, "knet_compression_model"); model != "" && model != "none" {
+	if model, _ := conf.TotemValue("knet_compression_model"); model != "" && model != "none" {
 		plugins = append(plugins, Plugin("compress_"+model+".so"))
 	}
 	return plugins
-}
-
-func totemValue(conf *corosyncconf.File, key string) string {
-	for _, section := range slices.Backward(conf.Root().Sections("totem")) {
-		if value, isSet := section.Get(key); isSet {
-			return value
-		}
-	}
-	return ""
 }
 
 // Installed is the listing of script/knet_plugins.sh: one line for each libknet on a machine, with its plugins.

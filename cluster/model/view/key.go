@@ -35,10 +35,8 @@ func UsesInlineKey(conf *corosyncconf.File) bool {
 }
 
 func hasTotemOption(conf *corosyncconf.File, name string) bool {
-	return slices.ContainsFunc(conf.Root().Sections("totem"), func(s *corosyncconf.Section) bool {
-		_, isSet := s.Get(name)
-		return isSet
-	})
+	_, isSet := conf.TotemValue(name)
+	return isSet
 }
 
 // NodesWithOldKey returns the nodes that left with the key that the cluster still has.
@@ -94,10 +92,8 @@ func MarkOfOtherKey(conf *corosyncconf.File) string {
 
 // InlineKey returns the value of totem.key, or nil.
 func InlineKey(conf *corosyncconf.File) []byte {
-	for _, totem := range slices.Backward(conf.Root().Sections("totem")) {
-		if key, isSet := totem.Get("key"); isSet {
-			return []byte(key)
-		}
+	if key, isSet := conf.TotemValue("key"); isSet {
+		return []byte(key)
 	}
 	return nil
 }
