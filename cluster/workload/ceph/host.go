@@ -29,8 +29,7 @@ var fsidPattern = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`
 func ParseHost(sec map[string]node.Section) Host {
 	// Unchecked: bash itself lists the daemons. grep fails if it finds no fsid, and then the node's own client is asked for it.
 	fsids := fsidPattern.FindAllString(strings.ToLower(sec["ceph-fsids"].Unchecked()), -1)
-	slices.Sort(fsids)
-	return Host{Daemons: parseDaemons([]byte(sec["ceph-daemons"].Unchecked())), FSIDs: slices.Compact(fsids)}
+	return Host{Daemons: parseDaemons([]byte(sec["ceph-daemons"].Unchecked())), FSIDs: lists.SortedSet(fsids)}
 }
 
 // parseDaemons leaves out lines that name no daemon, because the names are passed on to other nodes.

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/lists"
 )
 
 // Turn is the turn of one node in a rolling run.
@@ -59,7 +60,7 @@ func (t Turn) asker() string {
 
 // running returns the daemons of some kinds that were not down before the run.
 func (t Turn) running(kinds ...string) []string {
-	return slices.DeleteFunc(ofKinds(t.Host.Daemons, kinds...), func(name string) bool { return slices.Contains(t.State.Down, name) })
+	return lists.Without(ofKinds(t.Host.Daemons, kinds...), t.State.Down)
 }
 
 // nooutSteps keep Ceph from rebalancing during the reboot. Another node carries them out if one can, so that a rollback

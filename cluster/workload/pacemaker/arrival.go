@@ -142,10 +142,7 @@ func (x *examiner) include(arriving []*view.Node, known *crm.State, nodes map[st
 	x.on = &on
 
 	for _, n := range arriving {
-		x.members = append(x.members, n)
-		if nodes[n.Name] != nil {
-			x.shells[n.Name] = nodes[n.Name]
-		}
+		x.addMember(n, nodes[n.Name])
 	}
 }
 

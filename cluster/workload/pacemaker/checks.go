@@ -138,7 +138,7 @@ func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 	if on == nil || !on.Facts.Pacemaker.Member(n.Conf.ID).Unclean {
 		return
 	}
-	if ids := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, func(crm.Resource) bool { return true }); len(ids) > 0 {
+	if ids := ServicesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}); len(ids) > 0 {
 		ps.Warn(problem.CodeFenced, n.Name, howto.Step("Make sure that the node is powered off, or its resources will run on two nodes at once"),
 			"the node has not been fenced; once it is removed, Pacemaker will start %s on other nodes without fencing it", resourceList(ids))
 	}
@@ -157,7 +157,7 @@ func WarnOfStartupFencing(ps *problem.Problems, v *view.View, nodes, missing []s
 
 // WarnOfLoneRestart is WarnOfStartupFencing for the restart of the only node that runs pacemaker.
 func WarnOfLoneRestart(ps *problem.Problems, v *view.View, n *view.Node) {
-	if n.Facts.Fencing != node.FencingOff && len(runningMembers(v, nil)) == 1 {
+	if n.Facts.Fencing != node.FencingOff && len(runningMembers(v)) == 1 {
 		warnOfUnseen(ps, v, v.NodesWithout(v.RunningMembers(nil)))
 	}
 }

@@ -56,10 +56,7 @@ func newExaminer(v *view.View, nodes map[string]node.Node) *examiner {
 		if n.Conf == nil || !on.Facts.Pacemaker.HasJoined(n.Conf.ID) {
 			continue
 		}
-		x.members = append(x.members, n)
-		if nodes[n.Name] != nil {
-			x.shells[n.Name] = nodes[n.Name]
-		}
+		x.addMember(n, nodes[n.Name])
 	}
 	if len(x.shells) == 0 {
 		return nil
@@ -73,6 +70,22 @@ type examiner struct {
 	members []*view.Node
 	shells  map[string]node.Node // the members that are connected
 	input   [][]byte             // the standard input of each script
+}
+
+func (x *examiner) addMember(n *view.Node, conn node.Node) {
+	x.members = append(x.members, n)
+	if conn != nil {
+		x.shells[n.Name] = conn
+	}
+}
+
+// namesOf returns Pacemaker's names of the nodes.
+func (x *examiner) namesOf(nodes []*view.Node) []string {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, nameIn(x.on.Facts.Pacemaker, n))
+	}
+	return names
 }
 
 // ask runs a function of script/pacemaker_doctor.sh on each node that has arguments for it. A node that fails has no sections.

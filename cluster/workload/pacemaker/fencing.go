@@ -41,10 +41,7 @@ func (x *examiner) findUnfenceable(ctx context.Context, v *view.View) []risk.Ris
 	if len(down) == 0 || !state.Fencing || !hasFenceDevice(state) {
 		return nil
 	}
-	var survivors []string
-	for _, n := range x.members {
-		survivors = append(survivors, nameIn(state, n))
-	}
+	survivors := x.namesOf(x.members)
 	var e risk.Effects
 	survey := x.readFencing(ctx)
 	for _, n := range down {

@@ -19,7 +19,7 @@ import (
 // and resources that have failed or find all nodes in standby. Otherwise standby,
 // maintenance mode and disabled fencing are the admin's choice.
 func Diagnose(ps *problem.Problems, v *view.View) {
-	isUsed := len(runningMembers(v, nil)) > 0
+	isUsed := len(runningMembers(v)) > 0
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Conf != nil && view.IsActive(n) && !v.IsNewMachine(n) {
 			diagnoseDaemon(ps, n, isUsed)

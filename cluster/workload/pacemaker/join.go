@@ -60,9 +60,7 @@ func DropReceivedCIB(j *view.Joining, nodes []string) []node.Op {
 	var ops []node.Op
 	for _, name := range nodes {
 		if f := j.All.Node(name).Facts; f.Units["pacemaker"].Loaded && !bringsCIB(f) {
-			stop, restore := op.StopUnit("pacemaker"), op.RestoreFile(node.CIBPath) // a reboot may have started it
-			stop.Node, restore.Node = name, name
-			ops = append(ops, stop, restore)
+			ops = append(ops, op.StopUnit(Unit).On(name), op.RestoreFile(node.CIBPath).On(name)) // a reboot may have started it
 		}
 	}
 	return ops
@@ -70,7 +68,7 @@ func DropReceivedCIB(j *view.Joining, nodes []string) []node.Op {
 
 // isForAllNewNodes reports whether pacemaker starts on every new node that has it: the members run it, or a new cluster asks for it.
 func isForAllNewNodes(j *view.Joining) bool {
-	return j.Members == nil && j.StartsCompanions || j.Members != nil && len(runningMembers(j.Members, nil)) > 0
+	return j.Members == nil && j.StartsCompanions || j.Members != nil && len(runningMembers(j.Members)) > 0
 }
 
 // NewNodesToStart returns the new nodes on which pacemaker starts. In a new cluster it also starts again where it ran before.

@@ -24,7 +24,7 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 		return KeptResources{}, nil
 	}
 	var ps problem.Problems
-	members := runningMembers(v, nil)
+	members := runningMembers(v)
 	for _, name := range members {
 		checkKeepable(&ps, v.Node(name))
 	}

@@ -68,15 +68,7 @@ func (l *Losses) membersOf(s risk.Side) (own, lost []*view.Node) {
 // lossOf returns Pacemaker's names of the nodes that a side has lost, in one string.
 func (l *Losses) lossOf(s risk.Side) string {
 	_, lost := l.membersOf(s)
-	return strings.Join(l.namesOf(lost), " ")
-}
-
-func (l *Losses) namesOf(nodes []*view.Node) []string {
-	var names []string
-	for _, n := range nodes {
-		names = append(names, nameIn(l.state(), n))
-	}
-	return names
+	return strings.Join(l.x.namesOf(lost), " ")
 }
 
 // simulate shares the work among the members, since the scheduler needs seconds for a large cluster.
@@ -159,7 +151,7 @@ func (l *Losses) checkTargets(ctx context.Context, sides []risk.Side) {
 	var blocked []risk.Side
 	for _, s := range sides {
 		_, lost := l.membersOf(s)
-		gone := l.namesOf(lost)
+		gone := l.x.namesOf(lost)
 		after := l.state().After(l.transitions[l.lossOf(s)], func(name string) bool { return !slices.Contains(gone, name) })
 		moves := crm.Moves(l.state(), after)
 		if l.targets.planned[l.lossOf(s)] = moves; l.targets.site.Blocks(moves) {

@@ -8,11 +8,9 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
-
-// minusInfinity is the score of a ban that nothing outweighs.
-const minusInfinity = -1000000
 
 // diagnoseStandstill finds resources that should run while all nodes are in standby.
 func diagnoseStandstill(ps *problem.Problems, v *view.View, on *view.Node) {
@@ -37,10 +35,9 @@ func diagnoseNoNode(ps *problem.Problems, on *view.Node) {
 	if len(ids) == 0 {
 		return
 	}
-	slices.Sort(reasons)
 	ps.Warn(problem.CodeCannotRun, "",
 		howto.Join(howto.Step("Bring an eligible node back online, take a node out of standby, or remove a constraint"), howToShowScores(on)),
-		"no node can run %s: %s", resourceList(ids), strings.Join(slices.Compact(reasons), "; "))
+		"no node can run %s: %s", resourceList(ids), strings.Join(lists.SortedSet(reasons), "; "))
 }
 
 func howToShowScores(on *view.Node) howto.Remedy {
@@ -58,7 +55,7 @@ func whyNoNode(s *crm.State, r crm.Resource) []string {
 	var reasons []string
 	for _, n := range s.Nodes {
 		ban := slices.IndexFunc(s.Bans, func(b crm.Ban) bool {
-			return (b.Resource == r.ID || b.Resource == r.Parent) && b.Node == n.Name && b.Score <= minusInfinity && !b.IsPromotedOnly
+			return (b.Resource == r.ID || b.Resource == r.Parent) && b.Node == n.Name && b.IsAbsolute() && !b.IsPromotedOnly
 		})
 		switch {
 		case !n.Online:

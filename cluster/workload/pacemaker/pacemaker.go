@@ -39,21 +39,14 @@ func NodesToStart(v *view.View, nodes []string) []string {
 	})
 }
 
-// runningMembers lists the members that run pacemaker, except the nodes that are gone.
-func runningMembers(v *view.View, gone []corosyncconf.Node) []string {
-	var names []string
-	for _, n := range v.Nodes {
-		if n.Conf != nil && view.IsActive(&n) && n.Facts.Units["pacemaker"].Running() && !view.HasNodeID(gone, n.Conf.ID) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}
+// runningMembers lists the members that run pacemaker.
+func runningMembers(v *view.View) []string { return activeMembersWith(v, Runs) }
 
 // Forget makes pacemaker forget nodes. It has to do so on every node where it runs,
 // because some of its daemons remember nodes for themselves.
 func Forget(v *view.View, gone []corosyncconf.Node) []node.Step {
-	return forgetOn(v, runningMembers(v, gone), gone, op.ForgetNode)
+	stays := func(name string) bool { return !view.HasNodeID(gone, v.Node(name).Conf.ID) }
+	return forgetOn(v, lists.Filter(runningMembers(v), stays), gone, op.ForgetNode)
 }
 
 // ForgetRemoved is Forget for nodes that were members. If Pacemaker runs on none of the others, it edits their copies of the CIB.

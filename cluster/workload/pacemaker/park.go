@@ -18,7 +18,7 @@ import (
 
 // joinedMembers returns the members on which Pacemaker has joined, except some.
 func joinedMembers(v *view.View, except []string) []string {
-	return slices.DeleteFunc(lists.Without(runningMembers(v, nil), except), func(name string) bool { return !HasJoined(v.Node(name)) })
+	return slices.DeleteFunc(lists.Without(runningMembers(v), except), func(name string) bool { return !HasJoined(v.Node(name)) })
 }
 
 // CanChangeCIB reports whether Pacemaker has joined on a member that is not among the nodes.

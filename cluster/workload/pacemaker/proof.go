@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/internal/lists"
 )
 
 // Proof plans the steps which show that the managed resources work after a change of names or addresses.
@@ -40,9 +41,7 @@ func NewProof(v *view.View) Proof {
 			}
 		}
 	}
-	slices.Sort(p.running)
-	slices.Sort(p.monitored)
-	p.running, p.monitored = slices.Compact(p.running), slices.Compact(p.monitored)
+	p.running, p.monitored = lists.SortedSet(p.running), lists.SortedSet(p.monitored)
 	return p
 }
 

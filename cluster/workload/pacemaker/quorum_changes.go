@@ -88,7 +88,7 @@ func mayFence(v *view.View, p *node.Plan, w quorumcheck.Witness) bool {
 // warnOfRollback warns if a plan stops Pacemaker on all members while nodes are away. Its rollback starts a Pacemaker that no longer
 // knows how those have left.
 func warnOfRollback(ps *problem.Problems, v *view.View, p *node.Plan) {
-	running := runningMembers(v, nil)
+	running := runningMembers(v)
 	if len(running) == 0 || !v.IsQuorate() || v.Node(running[0]).Facts.Fencing == node.FencingOff {
 		return
 	}
@@ -140,15 +140,13 @@ func awaitedStarts(v *view.View, p *node.Plan, w quorumcheck.Witness) []string {
 
 // WarnOfRestartedManager is WarnOfStartupFencing for a rollback that starts Pacemaker again where there is quorum already.
 func WarnOfRestartedManager(ps *problem.Problems, v *view.View, p *node.Plan) {
-	var restarted, started []string
+	var started []string
 	for _, act := range p.StepActs() {
-		if op.Means(op.StartsPacemaker, act.Ops...) {
-			restarted = append(restarted, act.Nodes...)
-		}
 		if op.HasEffect(act.Ops, op.BeginsCorosync) {
 			started = append(started, act.Nodes...)
 		}
 	}
+	restarted := nodesWith(p.StepActs(), op.StartsPacemaker)
 	if len(restarted) > 0 && v.IsQuorate() && !slices.ContainsFunc(v.ReachedFacts(), Runs) {
 		warnOfUnseen(ps, v, lists.Without(v.Names(), slices.Concat(started, v.NamesIn(view.Partitions(v)[0]))))
 	}

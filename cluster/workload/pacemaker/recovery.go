@@ -65,7 +65,7 @@ func (l *Losses) AddRecovery(e *risk.Effects, sides []risk.Side) {
 
 // isAnswered reports whether Pacemaker could be asked. If it runs and could not, that is added to what is unknown.
 func (l *Losses) isAnswered(e *risk.Effects) bool {
-	for _, name := range runningMembers(l.v, nil) {
+	for _, name := range runningMembers(l.v) {
 		if l.x == nil {
 			e.AddUnknown(howto.Join(howto.Step("Log in as root"), howto.Say(howToAsk)), "Pacemaker is running but cannot be queried")
 		} else if !view.IsAmong(l.x.members, name) {
@@ -131,7 +131,7 @@ func (l *Losses) planTakeover(e *risk.Effects, s risk.Side) takeover {
 			continue
 		}
 		result := l.fencing.Forecast(e, fencing.Loss{
-			Target: target, ListedName: n.Name, Survivors: l.namesOf(own),
+			Target: target, ListedName: n.Name, Survivors: l.x.namesOf(own),
 			IsUnpowered: slices.Contains(s.Unpowered, n.Name), CutAddresses: s.CutAddresses,
 		})
 		if !result.IsFenced {
@@ -144,7 +144,7 @@ func (l *Losses) planTakeover(e *risk.Effects, s risk.Side) takeover {
 			}
 		}
 	}
-	l.fenceRemoteNodes(e, &t, l.namesOf(own))
+	l.fenceRemoteNodes(e, &t, l.x.namesOf(own))
 	return t
 }
 
@@ -183,7 +183,7 @@ func (l *Losses) stateAfter(fenced []string, takeovers []takeover, others []risk
 	after := now.After(crm.Transition{}, func(string) bool { return false })
 	add := func(s risk.Side, t crm.Transition, hasRemotes bool) {
 		own, _ := l.membersOf(risk.Side{Nodes: lists.Without(s.Nodes, fenced)})
-		kept := l.namesOf(own)
+		kept := l.x.namesOf(own)
 		for _, n := range now.Nodes {
 			if n.Type == "remote" && hasRemotes {
 				kept = append(kept, n.Name)

@@ -51,7 +51,7 @@ func (l *Losses) findRisks(takeovers []takeover, after *crm.State) (risks, flaws
 	}
 	_, lost := l.membersOf(takeovers[0].Side)
 	return l.targets.site.Risks(failover.Change{
-		Before: l.state(), After: after, Planned: l.targets.planned[l.lossOf(takeovers[0].Side)], Off: l.namesOf(lost), IsCrash: true,
+		Before: l.state(), After: after, Planned: l.targets.planned[l.lossOf(takeovers[0].Side)], Off: l.x.namesOf(lost), IsCrash: true,
 	})
 }
 
@@ -100,7 +100,7 @@ func (l *Losses) explainStop(m crm.Move, side risk.Side, after *crm.State) risk.
 	for _, r := range l.state().Resources {
 		withStopped.Resources = append(withStopped.Resources, crm.Resource{ID: r.ID, Parent: r.Parent})
 	}
-	why := explainStranded(l.x.on, l.targets.site, m, crm.Phase{Nodes: l.namesOf(lost)}, l.constraints, &withStopped)
+	why := explainStranded(l.x.on, l.targets.site, m, crm.Phase{Nodes: l.x.namesOf(lost)}, l.constraints, &withStopped)
 	r := risk.Risk{
 		Code: problem.CodeResource, Subject: m.Resource, Resources: []string{m.Resource}, IsFault: why.isFault,
 		Message: strings.Join(why.reasons, "; "), IsByDesign: why.isByDesign(l.constraints.Pins),

@@ -117,7 +117,7 @@ func BeforeRollingRestart(v *view.View) []node.Step {
 	if Contact(v) == nil {
 		return nil
 	}
-	step := JoinStep(v, "idle", runningMembers(v, nil))
+	step := JoinStep(v, "idle", runningMembers(v))
 	step.What, step.Do.One = "check that Pacemaker is idle", true
 	return []node.Step{step}
 }
