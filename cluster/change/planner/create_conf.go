@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -19,7 +18,7 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 
 	f, err := corosyncconf.Parse(node.ConfPath, []byte(head))
 	if err != nil {
-		return nil, fmt.Errorf("failed to generate corosync.conf: %w", err)
+		return nil, err
 	}
 
 	w := confWriter{}
@@ -32,7 +31,7 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 			err = f.SetNodeVotes(n.ID, n.Votes)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("failed to generate corosync.conf: %w", err)
+			return nil, err
 		}
 	}
 
@@ -48,14 +47,10 @@ func (s CreateSpec) writeConf(nodes []corosyncconf.Node, facts []*node.Facts) (*
 	logging := f.Root().AddSection("logging")
 	w.set(logging, "to_syslog", "yes")
 	if w.err != nil {
-		return nil, fmt.Errorf("failed to generate corosync.conf: %w", w.err)
+		return nil, w.err
 	}
 
-	f, err = corosyncconf.Parse(node.ConfPath, f.Bytes())
-	if err != nil {
-		return nil, fmt.Errorf("failed to generate corosync.conf: %w", err)
-	}
-	return f, nil
+	return corosyncconf.Parse(node.ConfPath, f.Bytes())
 }
 
 func (s CreateSpec) writeTotem(w *confWriter, totem *corosyncconf.Section, version uint64) {

@@ -293,28 +293,17 @@ func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
 		return fmt.Errorf("cannot add a device section to the quorum section")
 	}
 
-	settings := [][2]string{{"model", "net"}}
+	var w confWriter
+	w.set(device, "model", "net")
 	if s.Algorithm != "lms" {
-		settings = append(settings, [2]string{"votes", "1"})
-	}
-
-	for _, kv := range settings {
-		if err := device.Set(kv[0], kv[1]); err != nil {
-			return err
-		}
+		w.set(device, "votes", "1")
 	}
 
 	net := device.AddSection("net")
-	if net == nil {
-		return fmt.Errorf("cannot add a net section to the device section")
-	}
-
-	for _, kv := range [][2]string{{"host", s.Address}, {"algorithm", s.Algorithm}, {"tls", s.TLS}} {
-		if err := net.Set(kv[0], kv[1]); err != nil {
-			return err
-		}
-	}
-	return nil
+	w.set(net, "host", s.Address)
+	w.set(net, "algorithm", s.Algorithm)
+	w.set(net, "tls", s.TLS)
+	return w.err
 }
 
 // noteDeviceUse says what a quorum device is good for, where that may surprise.

@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"fmt"
+
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -20,8 +22,11 @@ func (s CreateSpec) writeEditedConf(
 	ps *problem.Problems, nodes []corosyncconf.Node, facts []*node.Facts,
 ) (*corosyncconf.File, error) {
 	conf, err := s.writeConf(nodes, facts)
-	if err != nil || s.edit == nil {
-		return conf, err
+	if err != nil {
+		return nil, fmt.Errorf("failed to generate corosync.conf: %w", err)
+	}
+	if s.edit == nil {
+		return conf, nil
 	}
 
 	target := corosyncconf.Target{Release: node.OldestRelease(facts), PVE: facts[0].PVE != nil}

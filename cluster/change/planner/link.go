@@ -116,7 +116,7 @@ func RemoveLink(s LinkChange, v *view.View) (*node.Plan, error) {
 		}
 
 		f := l.base.Clone()
-		if err := l.removeLink(f); err != nil {
+		if err := dropLink(f, l.Number); err != nil {
 			return nil, err
 		}
 		if l.hot {
@@ -199,7 +199,7 @@ func (l *linkPlan) planMove(addrs map[node.ID]string, hasNewAddresses bool) erro
 	if err := l.writeLink(wanted, addrs); err != nil {
 		return err
 	}
-	if err := l.removeLink(without); err != nil {
+	if err := dropLink(without, l.Number); err != nil {
 		return err
 	}
 
@@ -383,10 +383,6 @@ func (l *linkPlan) presentAddresses() map[node.ID]string {
 	return addrs
 }
 
-func (l *linkPlan) interfaceSection() corosyncconf.Interface {
-	return view.LinkSection(l.conf, l.Number)
-}
-
 func (l *linkPlan) port() int { return node.LinkPort(l.conf, l.Number) }
 
 func (l *linkPlan) priority() int { return view.LinkPriority(l.conf, l.Number) }
@@ -427,7 +423,7 @@ func (l *linkPlan) planSwap(number int, addrs map[node.ID]string, wanted *corosy
 		}
 	}
 
-	if err := l.removeLink(between); err != nil {
+	if err := dropLink(between, l.Number); err != nil {
 		return err
 	}
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"clusterctl/cluster/advice"
+	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -40,7 +41,7 @@ func (l *linkPlan) writeLink(f *corosyncconf.File, addrs map[node.ID]string) err
 		}
 	}
 
-	if l.interfaceSection().BindNetAddr != "" { // the nodelist takes precedence over bindnetaddr
+	if view.LinkSection(l.conf, l.Number).BindNetAddr != "" { // the nodelist takes precedence over bindnetaddr
 		if err := setPath(f, l.networkOf(addrs), "totem.interface[%d].bindnetaddr", l.Number); err != nil {
 			return err
 		}
@@ -75,10 +76,8 @@ func factsAddrs(f *node.Facts) []netip.Prefix {
 	return f.Addrs
 }
 
-// removeLink removes the link from f: the addresses of all nodes, and the interface
+// dropLink removes a link from f: the addresses of all nodes, and the interface
 // section. corosync counts a link as present while it has such a section (seen on 3.1.7).
-func (l *linkPlan) removeLink(f *corosyncconf.File) error { return dropLink(f, l.Number) }
-
 func dropLink(f *corosyncconf.File, link int) error {
 	for _, n := range f.Config().Nodes {
 		if err := unsetPath(f, "nodelist.node[%d].ring%d_addr", n.ID, link); err != nil {

@@ -73,12 +73,7 @@ func (m *Majority) planEqualVotes(v *view.View, p *node.Plan, light *view.Node, 
 	r := newRollout(v, p, 2)
 	p.Steps = nil
 	what := fmt.Sprintf("raise the vote count of %s to %d to match the other node", light.Name, votes)
-	err := r.planEdit(what, func(f *corosyncconf.File) error {
-		if err := f.SetNodeVotes(light.Conf.ID, votes); err != nil {
-			return err
-		}
-		return addExpectedVotes(f, votes-light.Conf.Votes)
-	})
+	err := r.planEdit(what, func(f *corosyncconf.File) error { return ChangeVotes(f, light.Conf.ID, votes) })
 	if err != nil {
 		return err
 	}

@@ -217,7 +217,8 @@ func (r *rollout) reloadSteps(c confChange, what string) []node.Step {
 // nextConf gives conf the next version and adds it to the plan.
 func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, err error) {
 	c = confChange{what: what, phase: cmp.Or(what, "change corosync.conf"), old: r.conf}
-	c.conf, err = r.withNextVersion(conf)
+	r.version++
+	c.conf, err = setVersion(conf, r.version)
 	if err != nil {
 		return c, err
 	}
@@ -227,7 +228,7 @@ func (r *rollout) nextConf(what string, conf *corosyncconf.File) (c confChange, 
 		rollbackTo = c.conf
 	}
 
-	c.undo, err = r.withRollbackVersion(rollbackTo)
+	c.undo, err = setVersion(rollbackTo.Clone(), r.back)
 	if err != nil {
 		return c, err
 	}
@@ -265,23 +266,13 @@ func (r *rollout) rollbackTarget(next corosyncconf.Config) *corosyncconf.File {
 	return target
 }
 
-// withNextVersion returns conf with the next version.
-func (r *rollout) withNextVersion(conf *corosyncconf.File) (*corosyncconf.File, error) {
-	r.version++
-	if err := conf.SetConfigVersion(r.version); err != nil {
+// setVersion gives conf a config_version, and returns it as the nodes will read it.
+func setVersion(conf *corosyncconf.File, version uint64) (*corosyncconf.File, error) {
+	if err := conf.SetConfigVersion(version); err != nil {
 		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	conf, err := corosyncconf.Parse(node.ConfPath, conf.Bytes())
 	if err != nil {
-		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
-	}
-	return conf, nil
-}
-
-// withRollbackVersion returns a copy of conf with the version for the rollback.
-func (r *rollout) withRollbackVersion(conf *corosyncconf.File) (*corosyncconf.File, error) {
-	conf = conf.Clone()
-	if err := conf.SetConfigVersion(r.back); err != nil {
 		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
 	}
 	return conf, nil

@@ -44,13 +44,8 @@ func (r *rollout) unpinVotes() error {
 		return nil
 	}
 
-	c, err := r.beginEdit("remove the temporary expected_votes", func(f *corosyncconf.File) error {
+	r.hasPinnedVotes = false
+	return r.planEdit("remove the temporary expected_votes", func(f *corosyncconf.File) error {
 		return unsetPath(f, "quorum.expected_votes")
 	})
-	if err != nil {
-		return err
-	}
-	r.planChange(c)
-	r.hasPinnedVotes = false
-	return nil
 }

@@ -387,15 +387,7 @@ func (sy *syncing) withOwnVersion(source *corosyncconf.File) (*corosyncconf.File
 	if !pve.HasNewerConf(sy.view, source) && !sy.isVersionAmbiguous(source) {
 		return source, nil
 	}
-	above := source.Clone()
-	if err := above.SetConfigVersion(sy.view.HighestVersion() + 1); err != nil {
-		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
-	}
-	above, err := corosyncconf.Parse(node.ConfPath, above.Bytes())
-	if err != nil {
-		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
-	}
-	return above, nil
+	return setVersion(source.Clone(), sy.view.HighestVersion()+1)
 }
 
 // planKey plans that nodes with a missing or different key get the cluster's.
