@@ -27,9 +27,6 @@ func HoldOp(v *view.View, names []string) node.Op {
 	return op.HoldUnits(units)
 }
 
-// ReleaseOp returns the operation that undoes HoldOp.
-func ReleaseOp() node.Op { return op.ReleaseAllUnits() }
-
 // ReleaseCorosyncStep returns the step that lets corosync start on parked nodes. Pacemaker and HA still cannot, so they
 // give the nodes no work while their return may be rolled back, even after a reboot. Guests with onboot start with quorum.
 func ReleaseCorosyncStep(v *view.View, id string, names []string) node.Step {
@@ -67,5 +64,5 @@ func (b builder) parkOps() []node.Op {
 
 // unparkActs undo parkOps. revive starts corosync.
 func (b builder) unparkActs(revive node.Act) []node.Act {
-	return append([]node.Act{node.ActOn(b.Nodes, ReleaseOp()), revive}, b.AfterUndo...)
+	return append([]node.Act{node.ActOn(b.Nodes, op.ReleaseAllUnits()), revive}, b.AfterUndo...)
 }

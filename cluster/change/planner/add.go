@@ -269,7 +269,7 @@ func (a *adding) addEntries(f *corosyncconf.File, nodes []corosyncconf.Node, equ
 		if !equalVotes {
 			n.Votes = 0
 		}
-		if old := a.returningEntry(n); old != nil && old.Name == "" && n.Name == n.Addrs[0] {
+		if old := findEntry(a.returning, n.ID); old != nil && old.Name == "" && n.Name == n.Addrs[0] {
 			n.Name = "" // it only stands for the address
 		}
 		if err := view.AddToNodelist(f, n); err != nil {

@@ -219,9 +219,7 @@ func PlaceAdded(
 		}
 	}
 
-	staying := lists.Filter(conf.Nodes, func(n corosyncconf.Node) bool {
-		return !slices.ContainsFunc(returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID })
-	})
+	staying := lists.Filter(conf.Nodes, func(n corosyncconf.Node) bool { return findEntry(returning, n.ID) == nil })
 	machine.CheckEvenLinks(ps, append(staying, nodes...))
 	machine.CheckMTUs(ps, nodes, staying, all)
 	warnOfLowestID(ps, conf, nodes)

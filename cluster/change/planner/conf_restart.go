@@ -24,10 +24,7 @@ func (r *rollout) planRollingConf(what string, conf *corosyncconf.File) error {
 		return err
 	}
 
-	var nodes []*view.Node
-	for _, m := range r.view.RunningMembers(nil) {
-		nodes = append(nodes, r.view.Node(m.Name))
-	}
+	nodes := stayingMembers(r.view, nil)
 
 	// A rollback must restart the nodes that already run with the new file once more. Whatever was stopped is
 	// started only when the old file is back. So all of this is undone together with the swap, while HA is stopped.

@@ -481,9 +481,7 @@ func hasID(nodes []*view.Node, id node.ID) bool {
 // planStop stops nodes, and waits until the remaining members have seen them leave.
 func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, force bool) {
 	gone := d.roll.membersAreTogether()
-	for _, n := range nodes {
-		gone.Gone = append(gone.Gone, n.Conf.ID)
-	}
+	gone.Gone = idsOfNodes(nodes)
 
 	returned := *gone
 	returned.Members = membersBefore
@@ -549,15 +547,11 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		undo := append(undoLockOutOps(d.v, d.restoreConfOp(n)), restoreState...)
 
 		if guest.AnyWantedBack(n) { // it would claim them if it joined again
-			aside := op.MoveAside(op.DisplacedPath)
-			aside.Node = n.Name
-			step.Do.Ops = append(step.Do.Ops, aside)
+			step.Do.Ops = append(step.Do.Ops, op.MoveAside(op.DisplacedPath).On(n.Name))
 			undo = append(undo, op.RestoreFile(op.DisplacedPath))
 		}
 		if n.Facts.IsParked {
-			release := outofservice.ReleaseOp()
-			release.Node = n.Name
-			step.Do.Ops = append(step.Do.Ops, release)
+			step.Do.Ops = append(step.Do.Ops, op.ReleaseAllUnits().On(n.Name))
 			undo = append([]node.Op{outofservice.HoldOp(d.v, []string{n.Name})}, undo...)
 		}
 

@@ -39,13 +39,7 @@ const standaloneStepID = "own-guests"
 // runs anywhere. A failure brings the whole cluster back, until the nodes begin to delete its secrets.
 func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	var ps problem.Problems
-	if !checkClusterName(v, &ps, s.Name) {
-		return nil, ps
-	}
-	if !advice.CheckAsked(&ps, v) {
-		return nil, ps
-	}
-	if !advice.CheckNodelist(&ps, v) {
+	if !checkClusterName(v, &ps, s.Name) || !advice.CheckAsked(&ps, v) || !advice.CheckNodelist(&ps, v) {
 		return nil, ps
 	}
 
@@ -196,12 +190,8 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 	undo := undoLockOutOps(v, confBack)
 	for _, name := range names {
 		for _, path := range statePaths(v.Node(name)) {
-			aside := op.MoveAside(path)
-			back := op.RestoreFile(path)
-			aside.Node = name
-			back.Node = name
-			do = append(do, aside)
-			undo = append(undo, back)
+			do = append(do, op.MoveAside(path).On(name))
+			undo = append(undo, op.RestoreFile(path).On(name))
 		}
 	}
 

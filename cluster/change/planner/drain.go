@@ -58,10 +58,7 @@ func beginDrain(
 	ps *problem.Problems, s ServiceSpec, v *view.View, purpose risk.Purpose, verb string,
 ) (*node.Plan, risk.Stop) {
 	chosen := ChooseNodes(s, ps, v, verb)
-	if ps.Err() != nil {
-		return nil, risk.Stop{}
-	}
-	if !advice.CheckAnswered(ps, v) {
+	if ps.Err() != nil || !advice.CheckAnswered(ps, v) {
 		return nil, risk.Stop{}
 	}
 

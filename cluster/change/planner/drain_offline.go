@@ -53,7 +53,7 @@ func ReadLostNodes(ctx context.Context, s ServiceSpec, v *view.View, nodes map[s
 // chooseLostNodes returns the nodes of a request. They are in the nodelist, or have left guests in /etc/pve.
 func chooseLostNodes(s ServiceSpec, v *view.View) ([]string, error) {
 	var ps problem.Problems
-	if !advice.CheckAsked(&ps, v) || !advice.CheckAnswered(&ps, v) {
+	if !checkAnswers(&ps, v) {
 		return nil, ps
 	}
 	if !v.IsPVE() {

@@ -97,18 +97,12 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 
 // checkPartition returns the partition whose expected votes are to be set, or nil after reporting why there is none.
 func checkPartition(ps *problem.Problems, v *view.View) *view.Partition {
-	if !checkAnswers(ps, v) {
-		return nil
-	}
-	if !advice.CheckProvider(ps, v) {
+	if !checkAnswers(ps, v) || !advice.CheckProvider(ps, v) {
 		return nil
 	}
 
 	part := choosePartition(ps, v)
-	if part == nil {
-		return nil
-	}
-	if !advice.CheckNodelist(ps, v) {
+	if part == nil || !advice.CheckNodelist(ps, v) {
 		return nil
 	}
 	return part

@@ -87,9 +87,7 @@ func separatedBy(v *view.View, s LinkChange) []string {
 		if !isMoveOfAll(v, s, p) {
 			return nil
 		}
-		for _, n := range p.Seen {
-			separatedNodes = append(separatedNodes, n.Name)
-		}
+		separatedNodes = append(separatedNodes, view.NamesOf(p.Seen)...)
 	}
 	return separatedNodes
 }

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -57,9 +58,7 @@ func (l *linkPlan) networkOf(addrs map[node.ID]string) string {
 		if n.Conf == nil || addrs[n.Conf.ID] == "" {
 			continue
 		}
-		if first == "" {
-			first = addrs[n.Conf.ID]
-		}
+		first = cmp.Or(first, addrs[n.Conf.ID])
 		for _, p := range factsAddrs(n.Facts) {
 			if p.Addr().String() == addrs[n.Conf.ID] {
 				return p.Masked().Addr().String()

@@ -27,10 +27,7 @@ func CheckReadyForChange(v *view.View, ps *problem.Problems, force bool) {
 // CheckReadyIgnoringAddresses checks that the cluster can take a new configuration. Every
 // member must be reachable, and all must have the same configuration now.
 func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool) {
-	if !checkAnswers(ps, v) {
-		return
-	}
-	if !advice.CheckProvider(ps, v) {
+	if !checkAnswers(ps, v) || !advice.CheckProvider(ps, v) {
 		return
 	}
 
@@ -68,10 +65,7 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 
 // checkAnswers runs the first two checks of most commands, and reports whether both have passed.
 func checkAnswers(ps *problem.Problems, v *view.View) bool {
-	if !advice.CheckAsked(ps, v) {
-		return false
-	}
-	return advice.CheckAnswered(ps, v)
+	return advice.CheckAsked(ps, v) && advice.CheckAnswered(ps, v)
 }
 
 // checkInSync checks that the node has the configuration of the cluster, and runs it if

@@ -34,11 +34,7 @@ func mayReturn(n *view.Node, v *view.View) bool {
 // be nil.
 func withoutListed(v *view.View, entries []*corosyncconf.Node) *view.View {
 	rest := *v
-	rest.Nodes = lists.Filter(v.Nodes, func(n view.Node) bool {
-		return n.Conf == nil || !slices.ContainsFunc(entries, func(e *corosyncconf.Node) bool {
-			return e != nil && e.ID == n.Conf.ID
-		})
-	})
+	rest.Nodes = lists.Filter(v.Nodes, func(n view.Node) bool { return n.Conf == nil || findEntry(entries, n.Conf.ID) == nil })
 	return &rest
 }
 
@@ -185,12 +181,12 @@ func listedAsBefore(nodes []corosyncconf.Node, returning []*corosyncconf.Node) [
 	return same
 }
 
-func (a *adding) isReturning(n corosyncconf.Node) bool { return a.returningEntry(n) != nil }
+func (a *adding) isReturning(n corosyncconf.Node) bool { return findEntry(a.returning, n.ID) != nil }
 
-// returningEntry returns the entry that a node has in the nodelist already, or nil.
-func (a *adding) returningEntry(n corosyncconf.Node) *corosyncconf.Node {
-	if i := slices.IndexFunc(a.returning, func(e *corosyncconf.Node) bool { return e != nil && e.ID == n.ID }); i >= 0 {
-		return a.returning[i]
+// findEntry returns the entry with an id, or nil. An entry may be nil.
+func findEntry(entries []*corosyncconf.Node, id node.ID) *corosyncconf.Node {
+	if i := slices.IndexFunc(entries, func(e *corosyncconf.Node) bool { return e != nil && e.ID == id }); i >= 0 {
+		return entries[i]
 	}
 	return nil
 }

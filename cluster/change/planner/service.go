@@ -181,7 +181,6 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 	advice.CheckSameKey(ps, v, v.Conf)
 	advice.CheckNothingPending(ps, v)
 
-	var stoppedNames []string
 	for _, n := range ChooseNodes(s, ps, v, "start") {
 		if s.All && n.Facts == nil { // it may be running already: see NotStarted
 			ps.Report(true, problem.OfNode(n.Name, n.Err))
@@ -207,12 +206,11 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 
 		nodes = append(nodes, n.Name)
 		if !view.IsActive(n) {
-			stoppedNames = append(stoppedNames, n.Name)
 			stopped = append(stopped, node.Member{Name: n.Name, ID: n.Conf.ID})
 		}
 	}
 
-	advice.CheckStartBeside(ps, v, stoppedNames)
+	advice.CheckStartBeside(ps, v, node.MemberNames(stopped))
 	return nodes, stopped
 }
 
