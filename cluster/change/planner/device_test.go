@@ -216,6 +216,9 @@ func TestAQuorumDeviceOfOlderCorosync(t *testing.T) {
 				p, err = dryrun.ChangeConf(planner.ConfSpec{What: "set", Restart: true, Edit: func(f *corosyncconf.File) error {
 					return f.Root().Section("quorum").Set("wait_for_all", "0")
 				}}, w.View(t))
+				if err == nil {
+					p.Accept(string(problem.CodeSecondQuorum)) // each node then has quorum as soon as it starts
+				}
 				w.MustRun(t, p, err)
 				w.Settle()
 				p, err = w.PlanDevice(t, nil)
