@@ -31,6 +31,13 @@ var corePackages = []string{
 	"./cluster/operation/session",
 	"./cluster/operation/verify",
 	"./cluster/workload/pve",
+	"./cluster/workload/pve/guest",
+	"./cluster/workload/pve/ha",
+	"./cluster/workload/pve/harm",
+	"./cluster/workload/pve/migration",
+	"./cluster/workload/pve/pmxcfs",
+	"./cluster/workload/pve/pveconf",
+	"./cluster/workload/pve/transfer",
 	"./cluster/operation/watch",
 }
 

@@ -22,7 +22,7 @@ import (
 	"clusterctl/internal/text"
 )
 
-// Migration describes how Proxmox VE moves guests from node to node.
+// Settings describes how Proxmox VE moves guests from node to node.
 type Settings struct {
 	Type    string // secure or insecure
 	Network string // the target node's one address in this network is used; "": the cluster's own network
