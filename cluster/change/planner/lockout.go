@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/corosyncconf"
@@ -314,7 +313,7 @@ func filesInstalledBy(p *node.Plan) ([]*corosyncconf.File, error) {
 	var hashes []string
 	for _, act := range slices.Concat(p.StepActs(), p.UndoActs()) {
 		for _, o := range act.Ops {
-			if op.Means(op.InstallsConf, o) {
+			if o.Installs(node.ConfPath) {
 				hashes = append(hashes, o.Blob)
 			}
 		}
