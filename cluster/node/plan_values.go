@@ -167,3 +167,9 @@ func (p *Plan) RenamedNode() (from, to string, isRename bool) {
 	}
 	return "", "", false
 }
+
+// IsNew reports whether a node was in no cluster when the plan was made.
+func (p *Plan) IsNew(name string) bool {
+	was := p.Seen[name].Baseline
+	return was != nil && !was.IsInCluster
+}

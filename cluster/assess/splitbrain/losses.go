@@ -47,8 +47,7 @@ func (c *planCheck) isTakenDown(name string) bool {
 			return true
 		}
 	}
-	was := c.plan.Seen[name].Baseline
-	return c.plan.StopsAll() || was != nil && !was.IsInCluster
+	return c.plan.StopsAll() || c.plan.IsNew(name)
 }
 
 // warnOfLosses warns of the first loss of quorum in the steps, and of the first in a rollback.

@@ -162,7 +162,7 @@ func warnOfStrandedResources(ctx context.Context, ps *problem.Problems, v *view.
 // while it is running.
 func warnOfEarlyMembers(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act) {
 	for _, n := range v.NodesIn(view.Member) {
-		if was := p.Seen[n.Name].Baseline; was == nil || was.IsInCluster {
+		if !p.IsNew(n.Name) {
 			continue
 		}
 
@@ -223,10 +223,8 @@ func warnOfUnreadVotes(ps *problem.Problems, v *view.View, p *node.Plan, acts []
 
 // mayBeServing is false for a node that the operation is adding, and if the corosync that does not answer is still starting.
 func mayBeServing(v *view.View, p *node.Plan, n *view.Node) bool {
-	was := p.Seen[n.Name].Baseline
-	isNew := was != nil && !was.IsInCluster
 	isStarting := v.StateOf(n) == view.Unreadable && !v.HasUnreadableNode()
-	return !isNew && !isStarting
+	return !p.IsNew(n.Name) && !isStarting
 }
 
 // unreadBeside returns the nodes that do not answer, and that share a partition without quorum with some of these. They have
