@@ -23,6 +23,9 @@ func (r *run) checkConsent(harms problem.Problems) error {
 		if r.Entry.Plan.Pauses {
 			return howto.If("To continue anyway, run", howto.Tool("op", "resume", r.Entry.ID, "--accept", words))
 		}
+		if r.IsReopened() { // the rollback closes the operation, so op resume would find nothing
+			return howto.If("To continue anyway, run the command again", howto.Local(r.Entry.Plan.Command+" --accept "+ssh.Quote(words)))
+		}
 		return howto.If("To continue anyway, run the command again with --accept " + ssh.Quote(words))
 	})
 }
@@ -74,9 +77,7 @@ func (rb *rollback) losersOf(f forecast) []string {
 	losers := lists.Filter(f.witnesses().Assuming(quorumcheck.Certain).Lasting().Nodes(), wasRunning)
 	losers = append(losers, f.LastQuorumStopped(rb.plan, f.act)...)
 	return lists.Filter(lists.SortedSet(losers), func(name string) bool {
-		was := rb.plan.Seen[name]
-		isNew := was.Baseline != nil && !was.Baseline.IsInCluster
-		return !isNew && (was.Quorate || rb.run.IsReopened())
+		return !rb.plan.IsNew(name) && (rb.plan.Seen[name].Quorate || rb.run.IsReopened())
 	})
 }
 

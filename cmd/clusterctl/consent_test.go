@@ -3,14 +3,17 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/ssh"
@@ -218,4 +221,96 @@ func TestApplyDoesNotTakeAnUnreachableNodeForDead(t *testing.T) {
 	if listsN3() {
 		t.Error("n3 was not removed")
 	}
+}
+
+// killAt makes the next command die when it sends an Op to a node. It needs withFakeClock.
+func (s *scriptedCluster) killAt(name string, isLast func(node.Op) bool) {
+	time.Sleep(time.Minute) // on the fake clock; the operation must not get the id of the one before
+	s.Machine(name).Fail = func(_ node.Note, o node.Op) error {
+		if isLast(o) {
+			s.Machine(name).Fail = nil
+			s.admin.Die()
+		}
+		return nil
+	}
+}
+
+func (s *scriptedCluster) failToStart(name string) {
+	s.Machine(name).Fail = func(_ node.Note, o node.Op) error {
+		if startsUnit("corosync")(o) {
+			return errors.New("it broke")
+		}
+		return nil
+	}
+}
+
+func startsUnit(unit string) func(node.Op) bool {
+	return func(o node.Op) bool { return o.Unit == unit && op.Means(op.StartsUnit, o) }
+}
+
+func TestUndoingAKilledCreateNeedsNoConsent(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
+		s := &scriptedCluster{World: sim.New("n1"), t: t}
+		s.killAt("n1", startsUnit("corosync"))
+		s.expect(cli.ExitPartial, "create prod n1 --link 10.0.0.0/24 --timeout 10m")
+		s.Settle()
+		if rt := s.Machine("n1").Runtime(); rt == nil || !rt.Quorum.Quorate {
+			t.Fatal("the cluster has not formed")
+		}
+
+		s.expect(cli.ExitOK, "op undo --yes")
+		if s.Machine("n1").Active("corosync") {
+			t.Error("corosync still runs")
+		}
+	})
+}
+
+func stoppedPacemakerCluster(t *testing.T, size int, stop string) *scriptedCluster {
+	s := newScriptedCluster(t, size, "")
+	for _, m := range s.Machines() {
+		if err := m.Pace(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.expect(cli.ExitOK, "stop --yes "+stop)
+	return s
+}
+
+func TestANodeThatFailsToStartBesideARunningPacemakerHoldsNobodyUp(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
+		s := stoppedPacemakerCluster(t, 5, "n4 n5")
+		s.failToStart("n5")
+		s.run("start --all --timeout 10m")
+		if !s.Machine("n4").Active("pacemaker") {
+			t.Error("Pacemaker has not started on n4")
+		}
+	})
+}
+
+func TestAResumedStartNamesTheCommandThatContinues(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
+		s := stoppedPacemakerCluster(t, 3, "--all")
+		s.killAt("n1", startsUnit("corosync"))
+		s.expect(cli.ExitPartial, "start --all --timeout 10m")
+		s.Machine("n3").Stop("corosync")
+		s.failToStart("n3")
+
+		_, output := s.run("op resume --yes --timeout 10m -o json")
+		var failure struct {
+			Error struct{ Problems problem.Problems }
+		}
+		if err := json.Unmarshal([]byte(output[strings.LastIndex(output, `{"schema"`):]), &failure); err != nil {
+			t.Fatal(err)
+		}
+		refusal := failure.Error.Problems
+		i := slices.IndexFunc(refusal, func(p problem.Problem) bool { return p.Code == problem.CodeNeedsAccept })
+		if i < 0 || len(refusal[i].Remedy.Lines()) != 1 {
+			t.Fatalf("no command accepts the harm: %v", refusal)
+		}
+		_, line, _ := strings.Cut(refusal[i].Remedy.Lines()[0], "clusterctl ")
+		s.run(line)
+		if !s.Machine("n1").Active("pacemaker") {
+			t.Error("Pacemaker has not started on n1")
+		}
+	})
 }

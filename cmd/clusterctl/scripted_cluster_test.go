@@ -16,8 +16,9 @@ import (
 // scriptedCluster is a simulated cluster, and a script that runs clusterctl on it without a terminal.
 type scriptedCluster struct {
 	*sim.World
-	t    *testing.T
-	wrap func(name string, n node.Node) node.Node
+	t     *testing.T
+	admin *sim.Admin // that of the latest command
+	wrap  func(name string, n node.Node) node.Node
 }
 
 func newScriptedCluster(t *testing.T, size int, quorum string, install ...func(*sim.Machine)) *scriptedCluster {
@@ -58,6 +59,7 @@ func (s *scriptedCluster) runWith(in, out *os.File, line string) (code int) {
 	}
 
 	admin := s.Admin(1)
+	s.admin = admin
 	variables := map[string]string{"XDG_CONFIG_HOME": s.t.TempDir()}
 	return Run(s.t.Context(), Env{
 		Args: args, In: in, Out: out, Err: out,

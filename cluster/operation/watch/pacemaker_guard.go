@@ -71,15 +71,17 @@ func (p *pacemaker) send(ctx context.Context, step node.Step, next Sender) error
 }
 
 // MayFenceAtStart reports whether the plan starts a Pacemaker that may fence the nodes which have not joined.
+// One that joins a running Pacemaker does not.
 func (w *Watch) MayFenceAtStart(ctx context.Context) bool {
-	i := slices.IndexFunc(w.Entry.Plan.Steps, func(s node.Step) bool { return op.Means(op.StartsPacemaker, s.Do.Ops...) })
-	if i < 0 {
+	if !slices.ContainsFunc(w.Entry.Plan.Steps, func(s node.Step) bool { return op.Means(op.StartsPacemaker, s.Do.Ops...) }) {
 		return false
 	}
 
 	read := func(_ string, n node.Node) (*node.Facts, error) { return n.Facts(ctx, nil) }
-	facts, _ := session.FromEachNode(ctx, w.Session, w.Entry.Plan.Steps[i].Do.Nodes, read) // Pacemaker starts only on those that answer
-	return !node.IsFencingDisabled(slices.Collect(maps.Values(facts)))
+	answers, _ := session.FromEachNode(ctx, w.Session, w.Names(), read) // Pacemaker starts only on those that answer
+	facts := slices.Collect(maps.Values(answers))
+	runsWithQuorum := func(f *node.Facts) bool { return f.Units["pacemaker"].Running() && f.SeenState().Quorate }
+	return !slices.ContainsFunc(facts, runsWithQuorum) && !node.IsFencingDisabled(facts)
 }
 
 func startsPacemaker(o node.Op) bool { return op.Means(op.StartsPacemaker, o) }
