@@ -15,6 +15,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pve"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/poll"
 )
@@ -119,6 +120,12 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	isApproved, err := c.approve(ctx, t)
 	if err != nil || !isApproved {
 		return err
+	}
+
+	if pve.RisksDatabase(t.Plan) {
+		if err := pve.CopyDatabases(ctx, v, t.Plan, o.ID, nodes); err != nil {
+			return err
+		}
 	}
 
 	x := c.executor()

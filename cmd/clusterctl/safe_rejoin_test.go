@@ -25,6 +25,10 @@ func (n nodeWithoutSQLite) RunScript(ctx context.Context, c ssh.Command) ([]byte
 	if slices.Contains(c.Args, "print_pve") {
 		return nil, errors.New("sqlite3: not found")
 	}
+	if slices.Contains(c.Args, "save_pmxcfs_database") {
+		n.copies.Add(1)
+		return nil, nil
+	}
 	return n.Node.RunScript(ctx, c)
 }
 
@@ -45,4 +49,21 @@ func TestARiskyRejoinCopiesTheDatabasesOfTheMembersToo(t *testing.T) {
 	if copies.Load() != 3 {
 		t.Errorf("%d of 3 nodes have copied their database", copies.Load())
 	}
+}
+
+func TestARiskyResumeCopiesTheDatabasesToo(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
+		s := newScriptedCluster(t, 3, "", (*sim.Machine).Virtualize)
+		s.expect(cli.ExitOK, "stop n3 --yes")
+		s.killAt("n3", startsUnit("corosync"))
+		s.run("start n3 --timeout 10m")
+		s.Machine("n3").Stop("corosync")
+
+		var copies atomic.Int32
+		s.wrap = func(_ string, n node.Node) node.Node { return nodeWithoutSQLite{n, &copies} }
+		s.checkNeedsConsent("op resume --yes", "diverged:n3")
+		if copies.Load() != 3 {
+			t.Errorf("%d of 3 nodes have copied their database", copies.Load())
+		}
+	})
 }

@@ -112,11 +112,6 @@ func ProtectKey(hash string) Op {
 // MoveAside renames a file or a directory to path.bak.
 func MoveAside(path string) Op { return Op{Kind: KindMoveAside, Path: path} }
 
-// Installs reports whether an Op puts its Blob at path, directly or by a swap.
-func (o Op) Installs(path string) bool {
-	return o.Path == path && (o.Kind == KindPutFile || o.Kind == KindSwapFile)
-}
-
 // RestoreFile makes a file, with its .new and .bak, what it was when the operation began.
 func RestoreFile(path string) Op { return Op{Kind: KindRestoreFile, Path: path} }
 

@@ -43,12 +43,12 @@ start_unit() { # UNIT OPTION...
   return 0 # even if corosync-qdevice has not started
 }
 
-# save_pmxcfs_database: once corosync runs, the database of another node may replace this one. The last ten copies are kept.
+# save_pmxcfs_database [NAME]: once corosync runs, the database of another node may replace this one. The last ten copies are kept.
 # They lie beside the other copies, in which a node that leaves deletes the cluster's secrets.
 save_pmxcfs_database() {
   local directory=/var/lib/pve-cluster/backup error
   local prefix=$directory/clusterctl-before-start-
-  local copy=$prefix${ENTRY##*/}
+  local copy=$prefix${1:-${ENTRY##*/}}
   if [[ ! -s /var/lib/pve-cluster/config.db || -e $copy ]]; then
     return 0
   fi

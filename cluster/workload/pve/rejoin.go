@@ -3,6 +3,7 @@ package pve
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/remote"
+	"clusterctl/cluster/node/script"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/cluster/workload/pve/pmxcfs"
@@ -17,6 +19,7 @@ import (
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
+	"clusterctl/ssh"
 )
 
 // CheckRejoin checks the pmxcfs databases that the acts of a plan let meet, now or at a node's next boot. It refuses if guests or
@@ -51,13 +54,34 @@ func CheckRejoin(ctx context.Context, v *view.View, p *node.Plan, acts []node.Ac
 // PlanDatabaseCopies makes a plan begin with a copy of each node's database. It is for a plan in which CheckRejoin has found a
 // harm, because the database that is replaced may be that of a node whose corosync is already running.
 func PlanDatabaseCopies(v *view.View, p *node.Plan) {
-	names := lists.Filter(p.NodeNames(), func(name string) bool {
-		n := v.Node(name)
-		return n != nil && n.IsRead() && n.Facts.PVE != nil
-	})
+	names := nodesWithDatabase(v, p)
 	p.Steps = slices.Insert(p.Steps, 0, node.Step{
 		ID: "copy-databases", Class: node.ClassPrepare, What: "copy the pmxcfs database on " + problem.NamesOrCount(names),
 		Do: node.ActOn(names, op.SavePmxcfsDatabase()),
+	})
+}
+
+// RisksDatabase reports whether CheckRejoin has added a harm to the plan.
+func RisksDatabase(p *node.Plan) bool {
+	return slices.ContainsFunc(p.Notes, func(note problem.Problem) bool {
+		return note.Code == problem.CodeDiverged || note.Code == problem.CodeOwnSettings
+	})
+}
+
+// CopyDatabases is PlanDatabaseCopies for what is left of an open operation, whose plan cannot get another step.
+// The copies have a name of their own, because one from the first attempt would lack the later changes.
+func CopyDatabases(ctx context.Context, v *view.View, left *node.Plan, id string, nodes map[string]node.Node) error {
+	command := ssh.Command{Script: script.Change("units.sh"), Args: []string{"save_pmxcfs_database", id + "-" + rand.Text()[:4]}}
+	return node.Each(remote.Connected(nodesWithDatabase(v, left), nodes), func(name string) error {
+		_, err := remote.Run(ctx, nodes[name], command)
+		return err
+	})
+}
+
+func nodesWithDatabase(v *view.View, p *node.Plan) []string {
+	return lists.Filter(p.NodeNames(), func(name string) bool {
+		n := v.Node(name)
+		return n != nil && n.IsRead() && n.Facts.PVE != nil
 	})
 }
 
