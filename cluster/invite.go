@@ -87,21 +87,23 @@ func (c *Client) Answer(ctx context.Context, seeds []node.PlanNode, id string, i
 		return &Task{}, node.JoinErrors(err, release())
 	}
 
-	host := *c
+	runner := *c
+	runner.Accept = []string{inv.Accept}
+	host := runner
 	host.Connector = &connect.Connector{Dialer: c.Connector.Dialer, Hostname: c.Connector.Hostname}
 	host.Connector.Connect = guest.Connect(c.Connector.Node, host.Connector.Answers())
-	host.PrepareFirst, host.Accept = inv.Prepare, []string{inv.Accept}
+	host.PrepareFirst = inv.Prepare
 	// The wait for other runs ends with the connection. A plan that has begun must still be rolled back.
 	host.Execute = func(_ context.Context, p *node.Plan, nodes map[string]node.Node) error {
 		if err := node.JoinErrors(invite.CheckStillOpen(inv), invite.CheckGuest(inv, p)); err != nil {
 			return err
 		}
-		return c.runPlan(ctx, p, nodes)
+		return runner.runPlan(ctx, p, nodes)
 	}
 
 	t, err := host.addInvited(guest.Connected, seeds, guest.Spec, inv.ID)
 	guest.Close()
-	if hasCode(err, problem.CodeNeedsAccept) {
+	if hasCode(err, problem.CodeNeedsAccept) && !isRolledBack(err) {
 		err = withNewInvitation(problem.ProblemsOf(err))
 	}
 	if err != nil || !t.Done {
