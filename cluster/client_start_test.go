@@ -123,7 +123,7 @@ func TestStartOfAllKeepsWhatRunsAndFailsForANodeWithoutPacemaker(t *testing.T) {
 		"it is cut off": func(w *clustertest.World) { w.Machine("n3").Plug(false, 0, 1) },
 		"its pacemaker fails, and corosync starts too": func(w *clustertest.World) {
 			w.StopAll()
-			w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+			w.Machine("n3").Fail = func(_ node.Note, o op.Op) error {
 				if o == op.StartUnit("pacemaker") {
 					return errors.New("it broke")
 				}

@@ -82,12 +82,12 @@ func (n *bareNode) Equipment(_ context.Context, packages []string) (*node.Equipm
 }
 
 // Do records the operations that prepare a machine, which the simulator only writes to its journal.
-func (n *bareNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n *bareNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	if err := n.Node.Do(ctx, id, note, ops, limit); err != nil {
 		return err
 	}
 	for _, o := range ops {
-		if !slices.Contains([]node.OpKind{op.KindDownloadPackages, op.KindInstallPackages, op.KindOpenPorts, op.KindClosePorts}, o.Kind) {
+		if !slices.Contains([]op.Kind{op.KindDownloadPackages, op.KindInstallPackages, op.KindOpenPorts, op.KindClosePorts}, o.Kind) {
 			continue
 		}
 		command := string(o.Kind) + " " + o.Name
@@ -207,7 +207,7 @@ func TestAFailedPreparationLeavesNothingHalfDone(t *testing.T) {
 				return nil
 			}
 			if !c.starts {
-				w.Machine("n2").Fail = func(n node.Note, o node.Op) error {
+				w.Machine("n2").Fail = func(n node.Note, o op.Op) error {
 					if n.Phase == node.Doing && o.Kind == op.KindSwapFile {
 						return errors.New("it broke")
 					}
@@ -326,7 +326,7 @@ func (n *slowMirrorNode) awaitDownload(ctx context.Context) error {
 	}
 }
 
-func (n *slowMirrorNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n *slowMirrorNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	if len(ops) > 0 && ops[0].Kind == op.KindDownloadPackages {
 		n.busyUntil = time.Now().Add(12 * time.Minute)
 		time.AfterFunc(time.Second, n.interrupt)

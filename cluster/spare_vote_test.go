@@ -29,7 +29,7 @@ func withLeftoverVote(t *testing.T) *clustertest.World {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindStopUnit && o.Unit == "corosync" {
 			w.Die("n2")
 		}

@@ -50,7 +50,7 @@ func CheckAsked(ps *problem.Problems, v *view.View) bool {
 // (corosync-cfgtool(8)).
 func WarnMixedVersions(v *view.View, p *node.Plan) {
 	reloads := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindReloadConf || o.Kind == op.KindRereadKey })
+		return slices.ContainsFunc(s.Do.Ops, func(o op.Op) bool { return o.Kind == op.KindReloadConf || o.Kind == op.KindRereadKey })
 	})
 	if !reloads {
 		return

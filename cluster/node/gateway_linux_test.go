@@ -3,7 +3,6 @@ package node_test
 import (
 	"testing"
 
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/nodetest"
 )
@@ -17,7 +16,7 @@ func TestAGatewayCountsOnlyInTheTablesOfItsInterface(t *testing.T) {
 '-4 route show default table '@(10|all)) echo 'default via 10.0.7.254 dev eno2 ' ;;&
 '-4 route show default table '@(100|all)) echo 'default via 10.0.0.253 dev eno1 ' ;;
 esac`
-	script := op.ScriptFor([]node.Op{{Kind: op.KindKeepNetwork}})
+	script := op.ScriptFor([]op.Op{{Kind: op.KindKeepNetwork}})
 	for name, c := range map[string]struct{ word, want string }{
 		"in the main table":     {"gateway:eno1=10.0.0.254", ""},
 		"in a policy table":     {"gateway:eno1=10.0.0.253", "the default route via 10.0.0.253 is missing\n"},

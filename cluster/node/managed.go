@@ -42,7 +42,7 @@ func managedUnits() []string {
 
 // isManaged reports whether clusterctl manages the path and the unit of an
 // operation. An operation without a path or a unit is fine.
-func isManaged(o Op) bool {
+func isManaged(o op.Op) bool {
 	ownPath := o.Path == "" || slices.ContainsFunc(managedPaths(), func(pattern string) bool {
 		own, err := path.Match(pattern, o.Path)
 		return err == nil && own && path.Clean(o.Path) == o.Path
@@ -103,7 +103,7 @@ func (p *Plan) Check() error {
 }
 
 // checkOp refuses an unknown or malformed operation, and one on something that clusterctl does not manage.
-func checkOp(o Op) error {
+func checkOp(o op.Op) error {
 	if err := op.Check(o); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // firstRefusal is what script/change.sh says against an operation before anything is done.
-func firstRefusal(t *testing.T, o node.Op) string {
+func firstRefusal(t *testing.T, o op.Op) string {
 	t.Helper()
 	return string(nodetest.RunScript(t, node.ChangeScript+`check_ops "$@" 2>&1 || :`, nil, string(o.Kind), o.Path, o.Blob, o.Base, o.Mode, o.Unit, o.Name, "0", "0"))
 }
@@ -21,19 +21,19 @@ func firstRefusal(t *testing.T, o node.Op) string {
 // A damaged journal cannot have other files and units changed than those that plans
 // change. The script and the Go side agree on them.
 func TestOnlyManagedFilesAndUnitsAreChanged(t *testing.T) {
-	own := []node.Op{{Kind: op.KindForgetNode, Name: "n3"}, {Kind: op.KindPutFile, Path: node.KeyPath, Blob: node.Hash(nil), Base: node.Absent, Mode: "0400"}}
+	own := []op.Op{{Kind: op.KindForgetNode, Name: "n3"}, {Kind: op.KindPutFile, Path: node.KeyPath, Blob: node.Hash(nil), Base: node.Absent, Mode: "0400"}}
 	for _, pattern := range node.ManagedPaths() {
-		own = append(own, node.Op{Kind: op.KindRestoreFile, Path: strings.ReplaceAll(pattern, "*", "10.0.0.1")})
+		own = append(own, op.Op{Kind: op.KindRestoreFile, Path: strings.ReplaceAll(pattern, "*", "10.0.0.1")})
 	}
 	for _, unit := range node.ManagedUnits() {
-		own = append(own, node.Op{Kind: op.KindStopUnit, Unit: unit})
+		own = append(own, op.Op{Kind: op.KindStopUnit, Unit: unit})
 	}
 	for _, o := range own {
 		if said := firstRefusal(t, o); said != "" || !node.IsManaged(o) {
 			t.Errorf("%+v is refused: %q", o, said)
 		}
 	}
-	for _, o := range []node.Op{
+	for _, o := range []op.Op{
 		{Kind: op.KindPutFile, Path: "/etc/passwd"},
 		{Kind: op.KindPutFile, Path: "/etc/corosync/../passwd"},
 		{Kind: op.KindMoveAside, Path: "/var/lib/corosync/ringid_1/../../../etc"},
@@ -52,7 +52,7 @@ func TestOnlyManagedFilesAndUnitsAreChanged(t *testing.T) {
 
 // Names and numbers become words of commands on the node.
 func TestNamesThatMeanSomethingElseAreRefused(t *testing.T) {
-	for _, o := range []node.Op{
+	for _, o := range []op.Op{
 		{Kind: op.KindPurgeNodeDirectory},
 		{Kind: op.KindPurgeNodeDirectory, Name: "../../root"},
 		{Kind: op.KindForgetNode, Name: "--help"},

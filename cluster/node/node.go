@@ -54,7 +54,7 @@ type Node interface {
 	// Do carries out the operations of a step in order, and stops at the first that
 	// fails. It notes the step in the journal, on the disk, before it begins and
 	// when it is done. note has the phase Doing or Undoing.
-	Do(ctx context.Context, op string, note Note, ops []Op, timeout time.Duration) error
+	Do(ctx context.Context, op string, note Note, ops []op.Op, timeout time.Duration) error
 	// End notes that the operation is over, and how: Done or Undone.
 	End(ctx context.Context, op string, phase Phase) error
 	// Retire removes an operation from the node's open operations. It is called

@@ -88,8 +88,8 @@ func (p *Plan) replacedFiles(f *Facts) []string {
 }
 
 // opsOn returns the operations that a node carries out if no step fails, in order.
-func (p *Plan) opsOn(node string) []Op {
-	var ops []Op
+func (p *Plan) opsOn(node string) []op.Op {
+	var ops []op.Op
 	for _, s := range p.Steps {
 		if slices.Contains(s.Do.Nodes, node) {
 			ops = append(ops, s.Do.OpsFor(node)...)

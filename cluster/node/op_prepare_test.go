@@ -7,7 +7,7 @@ import (
 	"clusterctl/cluster/node/op"
 )
 
-func planWith(ops ...node.Op) *node.Plan {
+func planWith(ops ...op.Op) *node.Plan {
 	return &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{ID: "one", Do: node.ActOn([]string{"n1"}, ops...)}}}
 }
 
@@ -35,11 +35,11 @@ func TestAJournalCanNameOnlyCorosyncsPackagesAndPorts(t *testing.T) {
 		"iptables 10.0.0.0/24 udp 5404-5412":                              false,
 		"":                                                                false,
 	}
-	for kind, names := range map[node.OpKind]map[string]bool{
+	for kind, names := range map[op.Kind]map[string]bool{
 		op.KindDownloadPackages: packages, op.KindInstallPackages: packages, op.KindOpenPorts: rules, op.KindClosePorts: rules,
 	} {
 		for name, isAllowed := range names {
-			if err := planWith(node.Op{Kind: kind, Name: name}).Check(); (err == nil) != isAllowed {
+			if err := planWith(op.Op{Kind: kind, Name: name}).Check(); (err == nil) != isAllowed {
 				t.Errorf("%s %q: %v", kind, name, err)
 			}
 		}

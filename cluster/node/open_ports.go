@@ -32,7 +32,7 @@ func (p Ports) source() string {
 // Change is a change of a machine's firewall.
 type Change struct {
 	What string
-	Ops  []Op // each adds a rule
+	Ops  []op.Op // each adds a rule
 }
 
 // addRule adds a rule for the ports. See op.Firewall for place.

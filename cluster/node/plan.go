@@ -230,7 +230,7 @@ func (s Step) SharesPhase(neighbour Step) bool {
 type Act struct {
 	Nodes         []string       `json:"nodes"`
 	One           bool           `json:"one,omitempty"` // only one node runs them: the first that can
-	Ops           []Op           `json:"ops"`
+	Ops           []op.Op        `json:"ops"`
 	Conf          string         `json:"conf,omitempty"`  // hash of the configuration that a reload is about to activate
 	Waits         bool           `json:"waits,omitempty"` // the reload triggers wait_for_all, so all votes must be present
 	Postcondition *Postcondition `json:"want,omitempty"`  // the state to wait for after the operations
@@ -321,8 +321,8 @@ func (p *Plan) AllActs() []Act {
 }
 
 // OpsOf returns the operations of all the acts, in order.
-func OpsOf(acts []Act) []Op {
-	var ops []Op
+func OpsOf(acts []Act) []op.Op {
+	var ops []op.Op
 	for _, act := range acts {
 		ops = append(ops, act.Ops...)
 	}
@@ -387,7 +387,7 @@ func (p *Plan) FirstToUndo(last int) (first int, commitPoint string) {
 
 // NeedsBlobs reports whether the plan gives any node new file contents.
 func (p *Plan) NeedsBlobs() bool {
-	return slices.ContainsFunc(OpsOf(p.AllActs()), func(o Op) bool { return o.Blob != "" })
+	return slices.ContainsFunc(OpsOf(p.AllActs()), func(o op.Op) bool { return o.Blob != "" })
 }
 
 // BlobsFor returns the new file contents that the node's own operations need. The

@@ -110,8 +110,8 @@ func (p *Plan) AwaitedMembers() []Member {
 }
 
 // HasOp reports whether an act has an operation of this kind.
-func (a Act) HasOp(kind OpKind) bool {
-	return slices.ContainsFunc(a.Ops, func(o Op) bool { return o.Kind == kind })
+func (a Act) HasOp(kind op.Kind) bool {
+	return slices.ContainsFunc(a.Ops, func(o op.Op) bool { return o.Kind == kind })
 }
 
 // WhatChanged returns the first difference between s and now, or "" if there is

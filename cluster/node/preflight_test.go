@@ -23,15 +23,15 @@ func factsOf(t *testing.T, sections ...string) *node.Facts {
 	return f
 }
 
-func planOfOps(ops ...node.Op) *node.Plan {
+func planOfOps(ops ...op.Op) *node.Plan {
 	return &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{Do: node.ActOn([]string{"n1"}, ops...)}}}
 }
 
 func TestOnlyFilesThatAPlanReplacesMustBeWritable(t *testing.T) {
-	conf, key := node.Op{Kind: op.KindSwapFile, Path: node.ConfPath}, node.Op{Kind: op.KindPutFile, Path: node.KeyPath}
+	conf, key := op.Op{Kind: op.KindSwapFile, Path: node.ConfPath}, op.Op{Kind: op.KindPutFile, Path: node.KeyPath}
 	for _, c := range []struct {
 		obstacle string
-		op       node.Op
+		op       op.Op
 		want     string
 	}{
 		{"mount /etc/corosync/corosync.conf", conf, "umount /etc/corosync/corosync.conf"},

@@ -227,7 +227,7 @@ func (n *shellNode) Begin(ctx context.Context, e Entry, blobs map[string][]byte,
 	return nil
 }
 
-func (n *shellNode) Do(ctx context.Context, operation string, note Note, ops []Op, timeout time.Duration) error {
+func (n *shellNode) Do(ctx context.Context, operation string, note Note, ops []op.Op, timeout time.Duration) error {
 	after := Did
 	if note.Phase == Undoing {
 		after = Undid

@@ -22,7 +22,7 @@ esac`,
 }
 
 // changesBy returns what an operation asks systemd to change, sorted.
-func changesBy(t *testing.T, o node.Op, running string) string {
+func changesBy(t *testing.T, o op.Op, running string) string {
 	t.Helper()
 	script := node.ChangeScript + `
 export RUNNING=$4
@@ -33,7 +33,7 @@ sort "$ASKED"`
 }
 
 // releasedOp returns the first operation whose Name begins with a word, from a journal that commit 6f25d21 wrote.
-func releasedOp(t *testing.T, journal, word string) node.Op {
+func releasedOp(t *testing.T, journal, word string) op.Op {
 	t.Helper()
 	var entry node.Entry
 	text, err := os.ReadFile("../operation/testdata/journal/6f25d21/" + journal)
@@ -51,7 +51,7 @@ func releasedOp(t *testing.T, journal, word string) node.Op {
 		}
 	}
 	t.Fatalf("%s has no %q", journal, word)
-	return node.Op{}
+	return op.Op{}
 }
 
 func TestTheLeaveOfAnOlderJournalWaitsUntilCorosyncHasStopped(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 
 // awaitedInStep describes what these nodes have yet to finish in a step.
 func awaitedInStep(step node.Step, names []string) string {
-	ops := lists.Filter(step.Do.Ops, func(o node.Op) bool { return o.Node == "" || slices.Contains(names, o.Node) })
+	ops := lists.Filter(step.Do.Ops, func(o op.Op) bool { return o.Node == "" || slices.Contains(names, o.Node) })
 	where := problem.AndList(names)
 	return cmp.Or(op.Awaited(ops, where), fmt.Sprintf(`%s to finish the step "%s"`, where, step.What))
 }

@@ -96,7 +96,7 @@ func (rb *rollbackState) withSafeStarts(act node.Act, seen session.Snapshot) nod
 
 	// If corosync dies on a running node after this snapshot, it must stay down. That node may have
 	// been the only one that knew what became of a lost node.
-	onlyStartsCorosync := slices.Equal(act.Ops, []node.Op{op.StartUnit("corosync")})
+	onlyStartsCorosync := slices.Equal(act.Ops, []op.Op{op.StartUnit("corosync")})
 	if onlyStartsCorosync {
 		act.Nodes = lists.Filter(act.Nodes, func(name string) bool { return !seen.IsRunning(name) })
 	}
@@ -174,7 +174,7 @@ func (rb *rollbackState) areMembersLeftOut(nodes []string, seen session.Snapshot
 
 // changesConfOrKey reports whether ops give members another configuration or key. A
 // member that does not answer would not get it.
-func changesConfOrKey(ops []node.Op) bool {
+func changesConfOrKey(ops []op.Op) bool {
 	return op.Means(op.InstallsConf|op.ChangesKey, ops...)
 }
 

@@ -98,7 +98,7 @@ func (rb *rollbackState) lateAct(act node.Act, seen session.Snapshot) node.Act {
 		act.Soft = true // the node can be started only when the operation is closed, and start ends its drain
 	}
 	if act.One {
-		act.Ops = lists.Filter(act.Ops, func(o node.Op) bool { return op.Means(op.SpreadsConf, o) })
+		act.Ops = lists.Filter(act.Ops, func(o op.Op) bool { return op.Means(op.SpreadsConf, o) })
 	}
 	return act
 }

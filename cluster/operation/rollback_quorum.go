@@ -133,7 +133,7 @@ func (rb *rollbackState) rejoinsStoppedNodes(act node.Act, seen session.Snapshot
 // isUnconfirmed is set if the rollback has waited in vain for the votes that make the stop safe. Members that the plan does
 // not know cannot be asked, so a later op undo would fare no better.
 func (rb *rollback) withoutNeededVoters(act node.Act, seen session.Snapshot, isUnconfirmed bool) node.Act {
-	if !slices.Equal(act.Ops, []node.Op{op.ResetUnit("corosync")}) {
+	if !slices.Equal(act.Ops, []op.Op{op.ResetUnit("corosync")}) {
 		return act
 	}
 

@@ -34,12 +34,12 @@ func confOf(votes ...int) []byte {
 
 var (
 	all3    = []string{"n1", "n2", "n3"}
-	putBack = node.Act{Nodes: all3, Ops: []node.Op{{Kind: op.KindPutFile, Path: node.ConfPath, Blob: "back"}}}
-	start   = node.Act{Nodes: all3, Ops: []node.Op{{Kind: op.KindStartUnit, Unit: "corosync"}}}
-	reload  = node.Act{Nodes: all3, One: true, Ops: []node.Op{{Kind: op.KindReloadConf}}, Conf: "back", Postcondition: &node.Postcondition{
+	putBack = node.Act{Nodes: all3, Ops: []op.Op{{Kind: op.KindPutFile, Path: node.ConfPath, Blob: "back"}}}
+	start   = node.Act{Nodes: all3, Ops: []op.Op{{Kind: op.KindStartUnit, Unit: "corosync"}}}
+	reload  = node.Act{Nodes: all3, One: true, Ops: []op.Op{{Kind: op.KindReloadConf}}, Conf: "back", Postcondition: &node.Postcondition{
 		Members: []node.Member{{Name: "n1", ID: 1}, {Name: "n2", ID: 2}, {Name: "n3", ID: 3}}, Quorate: true}}
-	again   = node.Act{Nodes: all3, Ops: []node.Op{{Kind: op.KindRestartUnit, Unit: "corosync", Name: "stop-n1"}}}
-	publish = node.Act{Nodes: all3, One: true, Ops: []node.Op{{Kind: op.KindPublishConf, Blob: "back"}}}
+	again   = node.Act{Nodes: all3, Ops: []op.Op{{Kind: op.KindRestartUnit, Unit: "corosync", Name: "stop-n1"}}}
+	publish = node.Act{Nodes: all3, One: true, Ops: []op.Op{{Kind: op.KindPublishConf, Blob: "back"}}}
 )
 
 // undoPlan is a plan of two steps, each of which puts a file back, starts corosync and
@@ -97,7 +97,7 @@ func TestWhatUndoHasLeftToDo(t *testing.T) {
 			"n1": undid("second/0", "second/1"), "n3": undid("second/0", "second/1")}}, "second/1", start, "n3", 1},
 		{"a late node gets its file", operation.Rollback{Answers: together(), Late: []string{"n3"}}, "second/0", putBack, "n3", 1},
 		{"... whatever guests it remembers", operation.Rollback{Answers: together(), Late: []string{"n3"}}, "second/0",
-			node.ActOn(all3, node.Op{Kind: op.KindCheckNoHAGuests}, putBack.Ops[0]), "n3", 1},
+			node.ActOn(all3, op.Op{Kind: op.KindCheckNoHAGuests}, putBack.Ops[0]), "n3", 1},
 		{"a late node is not started", operation.Rollback{Answers: stopped, Late: []string{"n3"}}, "second/1", start, "", 0},
 		{"a late node reloads if corosync runs", operation.Rollback{Answers: together(), Late: []string{"n3"}}, "second/2", reload, "n3", 1},
 		{"... and only then", operation.Rollback{Answers: map[string]*node.Runtime{"n3": nil}, Late: []string{"n3"}}, "second/2", reload, "", 1},

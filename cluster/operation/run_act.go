@@ -84,7 +84,7 @@ func (r *run) sendToNode(ctx context.Context, name string, step node.Step, limit
 	err = r.doOps(ctx, n, note, ops, limit)
 
 	switch {
-	case slices.ContainsFunc(ops, node.Op.ChangesNetwork):
+	case slices.ContainsFunc(ops, op.Op.ChangesNetwork):
 		return r.followTrial(ctx, name, note, ops, err)
 	case op.Means(op.Reboots, step.Do.Ops...):
 		return r.followReboot(ctx, name, step, err)
@@ -119,7 +119,7 @@ func (rb *rollback) sendToAll(ctx context.Context, step node.Step, seen session.
 }
 
 // sendOps runs Ops on one node. id names the act in the journal.
-func (rb *rollback) sendOps(ctx context.Context, name, id string, ops []node.Op) error {
+func (rb *rollback) sendOps(ctx context.Context, name, id string, ops []op.Op) error {
 	n, err := rb.run.connectFor(ctx, name, ops)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func (rb *rollback) sendOps(ctx context.Context, name, id string, ops []node.Op)
 // restartInstead restarts corosync on a node that is alone, after a reload has failed there. The others
 // may have made a change that a reload cannot apply, such as a new address for a link.
 func (rb *rollback) restartInstead(ctx context.Context, name, id string, reloadErr error) error {
-	err := rb.sendOps(ctx, name, id, []node.Op{op.CheckWatchdogReleased(), op.RestartUnit("corosync")})
+	err := rb.sendOps(ctx, name, id, []op.Op{op.CheckWatchdogReleased(), op.RestartUnit("corosync")})
 	if err == nil {
 		return nil
 	}
@@ -149,7 +149,7 @@ func isPermanent(err error) bool { return err != nil && !node.MayWorkLater(err) 
 // after. Each Op is a small shell function that does what its constructor says: op.StartUnit runs systemctl start.
 // The first one that fails ends the call, and its output is the error; for a unit, that is the end of its log.
 // The Ops that write and restore files are in cluster/node/script/file_ops.sh.
-func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []node.Op, limit time.Duration) error {
+func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []op.Op, limit time.Duration) error {
 	ops, err := r.work.BeforeOps(ctx, n, note.Phase, ops, limit)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ func (r *run) getCertificates(ctx context.Context) error {
 		return nil
 	}
 	act := &plan.Steps[i].Do
-	at := slices.IndexFunc(act.Ops, func(o node.Op) bool { return o.Kind == op.KindInstallCertificate })
+	at := slices.IndexFunc(act.Ops, func(o op.Op) bool { return o.Kind == op.KindInstallCertificate })
 	ended := r.Report("sign the node certificates on " + plan.Arbiter.Name)
 	text, err := r.signedRequests(ctx, act.Nodes, op.ClusterOf(act.Ops[at]))
 	ended(err)

@@ -134,7 +134,7 @@ func (rb *rollbackState) checkShifts(act node.Act, seen session.Snapshot) error 
 	if act.HasOp(op.KindReloadConf) {
 		return rb.checkSpareVoteReload(act, seen)
 	}
-	i := slices.IndexFunc(act.Ops, func(o node.Op) bool { return op.Means(op.InstallsConf, o) })
+	i := slices.IndexFunc(act.Ops, func(o op.Op) bool { return op.Means(op.InstallsConf, o) })
 	shifts := shiftsUpTo(rb.plan, rb.last)
 	if i < 0 || len(shifts) == 0 {
 		return nil

@@ -114,7 +114,7 @@ func (r *run) followReboot(ctx context.Context, name string, step node.Step, err
 			With(howto.Step("After the reboot, resume the operation", howto.Tool("op", "resume")))
 	}
 
-	i := slices.IndexFunc(step.Do.Ops, func(o node.Op) bool { return op.Means(op.Reboots, o) })
+	i := slices.IndexFunc(step.Do.Ops, func(o op.Op) bool { return op.Means(op.Reboots, o) })
 	limit := time.Duration(step.Do.Ops[i].N) * time.Second
 	ended := r.Report("wait for " + name + " to boot")
 

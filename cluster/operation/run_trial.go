@@ -27,7 +27,7 @@ import (
 const confirmPatience = 10 * time.Second
 
 // connectFor returns the connection over which a node has to run ops.
-func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.Node, error) {
+func (r *run) connectFor(ctx context.Context, name string, ops []op.Op) (node.Node, error) {
 	planned := r.PlannedNode(name)
 	losesAddress := slices.ContainsFunc(ops, op.RemovesAddress)
 	if losesAddress {
@@ -45,8 +45,8 @@ func (r *run) connectFor(ctx context.Context, name string, ops []node.Op) (node.
 // followTrial finishes ops that try or confirm a new network. err is their result. If the trial has
 // disconnected the node, followTrial reconnects and waits until the network is set up. After a
 // confirmation, it checks the bonds.
-func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops []node.Op, err error) error {
-	i := slices.IndexFunc(ops, func(o node.Op) bool { return o.BeginsTrial() || o.Kind == op.KindKeepNetwork })
+func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops []op.Op, err error) error {
+	i := slices.IndexFunc(ops, func(o op.Op) bool { return o.BeginsTrial() || o.Kind == op.KindKeepNetwork })
 	if i < 0 || ctx.Err() != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (r *run) followTrial(ctx context.Context, name string, note node.Note, ops 
 	}
 
 	wait := op.AwaitNetwork(trial)
-	err = n.Do(ctx, r.Entry.ID, note, []node.Op{wait}, op.TimeLimit(wait))
+	err = n.Do(ctx, r.Entry.ID, note, []op.Op{wait}, op.TimeLimit(wait))
 	return r.blameVLANs(name, err)
 }
 
@@ -134,7 +134,7 @@ const bondPatience = 10 * time.Second
 
 // warnOfBonds warns if a bond that the node has just kept is degraded. The network stays: it has
 // passed the trial, and the admin may be about to plug in a cable or to configure the switch.
-func (r *run) warnOfBonds(ctx context.Context, name string, confirm node.Op) {
+func (r *run) warnOfBonds(ctx context.Context, name string, confirm op.Op) {
 	changed := op.DevicesWithPortsOf(confirm)
 	if len(changed) == 0 {
 		return
@@ -176,8 +176,8 @@ func (r *run) renumbers() bool {
 
 // needsNewAddress reports whether ops must be sent to the address that the node has moved to. They either remove the
 // old one, or only test the new one.
-func needsNewAddress(planned node.PlanNode, ops []node.Op) bool {
-	return planned.MovesTo.IsValid() && slices.ContainsFunc(ops, func(o node.Op) bool {
+func needsNewAddress(planned node.PlanNode, ops []op.Op) bool {
+	return planned.MovesTo.IsValid() && slices.ContainsFunc(ops, func(o op.Op) bool {
 		removesOld := o.BeginsTrial() && op.RemovesAddress(o)
 		testsNew := o == op.ReachAddresses([]string{planned.MovesTo.String()})
 		return removesOld || testsNew

@@ -33,10 +33,10 @@ func TestATrialWaitsForTheNetworkButRepeatsNoRefusedLogin(t *testing.T) {
 }
 
 // trialRun is a run in which n1 tries a network with a new VLAN and a new bond.
-func trialRun(x *Executor, n1 node.Node) (r *run, try, confirm node.Op) {
-	try = node.Op{Kind: op.KindTryNetwork, Node: "n1", N: 30}
-	confirm = node.Op{Kind: op.KindKeepNetwork, Node: "n1", Name: "eno1@bond0 bond0.5=10.0.0.1/24 vlan:bond0.5=5"}
-	plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{Do: node.Act{Ops: []node.Op{confirm}}}}}
+func trialRun(x *Executor, n1 node.Node) (r *run, try, confirm op.Op) {
+	try = op.Op{Kind: op.KindTryNetwork, Node: "n1", N: 30}
+	confirm = op.Op{Kind: op.KindKeepNetwork, Node: "n1", Name: "eno1@bond0 bond0.5=10.0.0.1/24 vlan:bond0.5=5"}
+	plan := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Steps: []node.Step{{Do: node.Act{Ops: []op.Op{confirm}}}}}
 	return x.newRun(node.Entry{Plan: plan}, map[string]node.Node{"n1": n1}), try, confirm
 }
 
@@ -57,7 +57,7 @@ func TestATrialThatGetsNoAnswersNamesTheNewVLAN(t *testing.T) {
 				dial.Others = []*ssh.DialError{&other, &other}
 				return nil, &problem.NodeError{Node: "n1", Code: problem.CodeUnreachable, Err: &dial}
 			}}, nil)
-			p := problem.ProblemsOf(r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{try}, tt.err))[0]
+			p := problem.ProblemsOf(r.followTrial(t.Context(), "n1", node.Note{}, []op.Op{try}, tt.err))[0]
 			if strings.Count(p.Message, tt.cause) != 1 || strings.Contains(p.Remedy.String(), "VLAN 5 (bond0.5)") != tt.namesVLAN ||
 				strings.Contains(p.Remedy.String(), "new address") {
 				t.Errorf("%s: %s", name, p)
@@ -86,7 +86,7 @@ func TestATrialWarnsOfANewBondThatStaysDegraded(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var warned []string
 			r, _, confirm := trialRun(&Executor{Report: progresstest.Warnings(&warned)}, lateBond{until: time.Now().Add(delay)})
-			err := r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{confirm}, nil)
+			err := r.followTrial(t.Context(), "n1", node.Note{}, []op.Op{confirm}, nil)
 			if err != nil || len(warned) != want || want > 0 && !strings.Contains(warned[0], "n1: bond bond0 has no link on eno1") {
 				t.Errorf("a port that needs %s: warnings %q, error %v", delay, warned, err)
 			}
@@ -105,7 +105,7 @@ func TestATrialWarnsOfANewBondThatCannotBeRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var warned []string
 		r, _, confirm := trialRun(&Executor{Report: progresstest.Warnings(&warned)}, unreadableBond{})
-		if err := r.followTrial(t.Context(), "n1", node.Note{}, []node.Op{confirm}, nil); err != nil || len(warned) != 1 {
+		if err := r.followTrial(t.Context(), "n1", node.Note{}, []op.Op{confirm}, nil); err != nil || len(warned) != 1 {
 			t.Errorf("warnings %q, error %v", warned, err)
 		}
 	})

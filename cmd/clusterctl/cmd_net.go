@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/cli"
@@ -45,7 +46,7 @@ func netCheckCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Check the network configuration for errors",
-		Long: `Check ` + network.InterfacesPath + ` on all nodes for invalid lines, and for settings
+		Long: `Check ` + node.InterfacesPath + ` on all nodes for invalid lines, and for settings
 that would break an interface or interfere with other interfaces. The check also
 reports addresses that are used by more than one node, mismatched MTUs within a
 network, and corosync links that run over a bond or share an interface with
@@ -77,8 +78,8 @@ func (o *netCheckOptions) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return printNetFindings(o.ui, network.InterfacesPath,
-		fmt.Sprintf("%s on %s", network.InterfacesPath, problem.CountOf(len(s.Nodes), "node")), s.Findings())
+	return printNetFindings(o.ui, node.InterfacesPath,
+		fmt.Sprintf("%s on %s", node.InterfacesPath, problem.CountOf(len(s.Nodes), "node")), s.Findings())
 }
 
 // asConfFinding returns a finding as those of corosync.conf are printed.
@@ -135,7 +136,7 @@ func netListCmd(sh *shared) *cobra.Command {
 and MTU. Guest interfaces are omitted.
 
 The CONFIGURED column shows whether the interface is defined in
-` + network.InterfacesPath + `.`,
+` + node.InterfacesPath + `.`,
 		Example: `  # list the interfaces of all nodes
   clusterctl net list`,
 		Args: args(cobra.NoArgs),

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 )
@@ -41,7 +42,7 @@ func netAddCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add NAME [CIDR]",
 		Short: "Add a bridge, bond, VLAN or NIC on the nodes",
-		Long: `Add an interface to ` + network.InterfacesPath + ` on all nodes and bring it up. The
+		Long: `Add an interface to ` + node.InterfacesPath + ` on all nodes and bring it up. The
 name determines the type: vmbr0 is a bridge, bond0 is a bond, eno1.5 is a VLAN,
 and anything else is a NIC.
 
@@ -97,7 +98,7 @@ func netSetCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set NAME [CIDR]",
 		Short: "Change the address or options of an interface",
-		Long: `Change an interface in ` + network.InterfacesPath + ` on all nodes. Settings that you
+		Long: `Change an interface in ` + node.InterfacesPath + ` on all nodes. Settings that you
 do not specify are left unchanged.
 
 ` + cidrHelp + `
@@ -159,7 +160,7 @@ func netRemoveCmd(sh *shared) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove an interface from the nodes",
-		Long: `Remove an interface from ` + network.InterfacesPath + ` on all nodes and bring it down.
+		Long: `Remove an interface from ` + node.InterfacesPath + ` on all nodes and bring it down.
 An interface cannot be removed while it is used by corosync, guests, storage,
 migration, another interface, the default route, or clusterctl's own connection.
 
@@ -278,7 +279,7 @@ func netApplyCmd(sh *shared) *cobra.Command {
 		Long: `Apply the changes that are staged in ` + network.PendingPath + ` on each node.
 Changes are staged by --stage and by the Proxmox VE web interface.
 
-If FILE is given, install it as ` + network.InterfacesPath + ` on a single node
+If FILE is given, install it as ` + node.InterfacesPath + ` on a single node
 instead.
 
 ` + howNetworksChange,
@@ -323,10 +324,10 @@ func netIPv6Cmd(sh *shared) *cobra.Command {
 		Use:   "ipv6 on|off",
 		Short: "Enable or disable IPv6 on the nodes",
 		Long: `Enable or disable IPv6 on all nodes, both immediately and at boot. The setting
-is stored in ` + network.IPv6Path + `.
+is stored in ` + node.IPv6Path + `.
 
 IPv6 cannot be disabled while corosync or an open connection is using it, or
-while ` + network.InterfacesPath + ` contains an IPv6 address. --force overrides only
+while ` + node.InterfacesPath + ` contains an IPv6 address. --force overrides only
 the last of these checks.
 
 Each node rolls back automatically unless clusterctl reconnects to it within the

@@ -224,9 +224,9 @@ func TestApplyDoesNotTakeAnUnreachableNodeForDead(t *testing.T) {
 }
 
 // killAt makes the next command die when it sends an Op to a node. It needs withFakeClock.
-func (s *scriptedCluster) killAt(name string, isLast func(node.Op) bool) {
+func (s *scriptedCluster) killAt(name string, isLast func(op.Op) bool) {
 	time.Sleep(time.Minute) // on the fake clock; the operation must not get the id of the one before
-	s.Machine(name).Fail = func(_ node.Note, o node.Op) error {
+	s.Machine(name).Fail = func(_ node.Note, o op.Op) error {
 		if isLast(o) {
 			s.Machine(name).Fail = nil
 			s.admin.Die()
@@ -236,7 +236,7 @@ func (s *scriptedCluster) killAt(name string, isLast func(node.Op) bool) {
 }
 
 func (s *scriptedCluster) failToStart(name string) {
-	s.Machine(name).Fail = func(_ node.Note, o node.Op) error {
+	s.Machine(name).Fail = func(_ node.Note, o op.Op) error {
 		if startsUnit("corosync")(o) {
 			return errors.New("it broke")
 		}
@@ -244,8 +244,8 @@ func (s *scriptedCluster) failToStart(name string) {
 	}
 }
 
-func startsUnit(unit string) func(node.Op) bool {
-	return func(o node.Op) bool { return o.Unit == unit && op.Means(op.StartsUnit, o) }
+func startsUnit(unit string) func(op.Op) bool {
+	return func(o op.Op) bool { return o.Unit == unit && op.Means(op.StartsUnit, o) }
 }
 
 func TestUndoingAKilledCreateNeedsNoConsent(t *testing.T) {

@@ -131,7 +131,7 @@ func TestDelnodeNamesAKeyThatItCannotRotate(t *testing.T) {
 	newScriptedCluster(t, 4, "", old).expect(0, "delnode n4 --keep-key")
 
 	s := newScriptedCluster(t, 4, "")
-	s.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	s.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindCheckKeyReload {
 			return errors.New("it broke")
 		}
@@ -143,7 +143,7 @@ func TestDelnodeNamesAKeyThatItCannotRotate(t *testing.T) {
 // failOnce makes the first Op of a kind fail on a node.
 func (s *scriptedCluster) failOnce(name string, kind op.Kind) {
 	m := s.Machine(name)
-	m.Fail = func(_ node.Note, o node.Op) error {
+	m.Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind != kind {
 			return nil
 		}
@@ -172,7 +172,7 @@ func TestANodeThatLosesPowerDuringAChangeIsLockedOut(t *testing.T) {
 		t.Run(back, func(t *testing.T) {
 			withFakeClock(t, func(t *testing.T) { // the rollback waits for n3
 				s := newScriptedCluster(t, 4, "")
-				s.Machine("n4").Fail = func(_ node.Note, o node.Op) error {
+				s.Machine("n4").Fail = func(_ node.Note, o op.Op) error {
 					if op.Means(op.StopsCorosync, o) {
 						s.Machine("n3").Crash()
 					}
@@ -345,7 +345,7 @@ func TestANodeThatMissesARollbackIsJudgedByTheFilesOfTheFailedPlan(t *testing.T)
 		}
 		n3, hasFailed := s.Machine("n3"), false
 		for _, m := range s.Machines() {
-			m.Fail = func(_ node.Note, o node.Op) error {
+			m.Fail = func(_ node.Note, o op.Op) error {
 				if hasFailed || o.Kind != op.KindReloadConf || strings.Contains(n3.File(node.ConfPath), "name: n5") {
 					return nil
 				}

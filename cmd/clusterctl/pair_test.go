@@ -67,7 +67,7 @@ type splittingNode struct {
 	split func()
 }
 
-func (n splittingNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n splittingNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	if op.HasEffect(ops, op.Reloads) {
 		n.split()
 	}

@@ -32,7 +32,7 @@ func (n nodeWithoutSQLite) RunScript(ctx context.Context, c ssh.Command) ([]byte
 	return n.Node.RunScript(ctx, c)
 }
 
-func (n nodeWithoutSQLite) Do(ctx context.Context, id string, note node.Note, ops []node.Op, timeout time.Duration) error {
+func (n nodeWithoutSQLite) Do(ctx context.Context, id string, note node.Note, ops []op.Op, timeout time.Duration) error {
 	if slices.Contains(ops, op.SavePmxcfsDatabase()) {
 		n.copies.Add(1)
 	}

@@ -124,7 +124,7 @@ type keyEditor struct {
 	member *sim.Machine
 }
 
-func (n keyEditor) Do(ctx context.Context, id string, note node.Note, ops []node.Op, timeout time.Duration) error {
+func (n keyEditor) Do(ctx context.Context, id string, note node.Note, ops []op.Op, timeout time.Duration) error {
 	if op.Means(op.RevokesAccess, ops...) {
 		n.member.SetShared(node.PVEAuthorizedKeys, strings.Replace(n.member.Shared(node.PVEAuthorizedKeys), keyOfAdmin, "", 1))
 	}

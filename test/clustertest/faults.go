@@ -29,7 +29,7 @@ const Harmless = `{"kind":"swap","path":"/etc/corosync/corosync.conf"}`
 
 // CutAtStep makes a node unreachable when a step is to be done there.
 func CutAtStep(w *World, victim, step string) {
-	w.Machine(victim).Fail = func(n node.Note, _ node.Op) error {
+	w.Machine(victim).Fail = func(n node.Note, _ op.Op) error {
 		if n == (node.Note{Phase: node.Doing, Step: step}) {
 			w.Machine(victim).Deaf = true
 			return node.ErrOutcomeUnknown
@@ -80,7 +80,7 @@ func StepsLeftAfter(t *testing.T, p *node.Plan, last string, facts []*node.Facts
 func (w *World) DieAt(victim string, note node.Note) {
 	dead := false
 	for _, b := range w.Machines() {
-		b.Fail = func(n node.Note, _ node.Op) error {
+		b.Fail = func(n node.Note, _ op.Op) error {
 			if b.Name() == victim && n == note {
 				dead = true
 				w.Admin.Die()
@@ -118,7 +118,7 @@ func NotRestored(t *testing.T, err error) string {
 // FailWith makes the first operation of a plan fail on n1, after something else has happened.
 func (w *World) FailWith(happen func()) {
 	w.Trouble = nil
-	w.Machine("n1").Fail = func(n node.Note, _ node.Op) error {
+	w.Machine("n1").Fail = func(n node.Note, _ op.Op) error {
 		if n.Phase != node.Doing {
 			return nil
 		}

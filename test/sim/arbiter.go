@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -236,7 +237,7 @@ func (m *Machine) deviceMember() *node.DeviceMember {
 }
 
 // opInstallCertificate is `op_certify`: here the database is a file, with the request and its certificate.
-func (sh *shell) opInstallCertificate(o node.Op) error {
+func (sh *shell) opInstallCertificate(o op.Op) error {
 	lines, err := sh.readBlob(o.Blob)
 	if err != nil {
 		return err

@@ -121,8 +121,8 @@ func (w *World) downOSDs(daemons []string) (down []string) {
 }
 
 // withCeph returns an operation that does nothing on a machine without an OSD. Plain tests imitate Ceph by themselves.
-func withCeph(run func(*shell, node.Op) error) func(*shell, node.Op) error {
-	return func(sh *shell, o node.Op) error {
+func withCeph(run func(*shell, op.Op) error) func(*shell, op.Op) error {
+	return func(sh *shell, o op.Op) error {
 		if sh.m.osd == nil {
 			return sh.opNothing(o)
 		}
@@ -147,19 +147,19 @@ func (sh *shell) awaitCeph(holds func() bool) error {
 	return nil
 }
 
-func (sh *shell) opAwaitCephOKToStop(o node.Op) error {
+func (sh *shell) opAwaitCephOKToStop(o op.Op) error {
 	return sh.awaitCeph(func() bool { return sh.w.canCephSpare(op.DaemonsOf(o)...) })
 }
 
-func (sh *shell) opAwaitCephDaemons(o node.Op) error {
+func (sh *shell) opAwaitCephDaemons(o op.Op) error {
 	return sh.awaitCeph(func() bool { return len(sh.w.downOSDs(op.DaemonsOf(o))) == 0 })
 }
 
-func (sh *shell) opAwaitCephClean(o node.Op) error {
+func (sh *shell) opAwaitCephClean(o op.Op) error {
 	return sh.awaitCeph(func() bool { return sh.w.degradedGroups() <= o.N })
 }
 
-func (sh *shell) opSkipCephCheck(node.Op) error {
+func (sh *shell) opSkipCephCheck(op.Op) error {
 	sh.isCephAsked = true
 	return nil
 }
@@ -177,7 +177,7 @@ func (sh *shell) checkCephSparesNode() error {
 
 func (sh *shell) nooutRecord() string { return node.JournalDir + "/noout-" + sh.entry.id }
 
-func (sh *shell) opSetNoout(o node.Op) error {
+func (sh *shell) opSetNoout(o op.Op) error {
 	if sh.m.File(sh.nooutRecord()) == "" {
 		var osds []string
 		for _, m := range sh.w.all {
@@ -192,7 +192,7 @@ func (sh *shell) opSetNoout(o node.Op) error {
 	return sh.switchNoout(true)
 }
 
-func (sh *shell) opClearNoout(node.Op) error {
+func (sh *shell) opClearNoout(op.Op) error {
 	if sh.m.File(sh.nooutRecord()) == "" {
 		return nil
 	}
@@ -214,7 +214,7 @@ func (sh *shell) switchNoout(isOn bool) error {
 	return nil
 }
 
-func (sh *shell) opHoldOSDs(node.Op) error {
+func (sh *shell) opHoldOSDs(op.Op) error {
 	sh.m.osd.runsNooutUnit = false
 	if err := sh.askCeph(); err != nil {
 		return err
@@ -223,7 +223,7 @@ func (sh *shell) opHoldOSDs(node.Op) error {
 	return nil
 }
 
-func (sh *shell) opReleaseOSDs(node.Op) error {
+func (sh *shell) opReleaseOSDs(op.Op) error {
 	sh.m.osd.runsNooutUnit = sh.m.osd.hasNooutUnit
 	sh.w.releaseOSDs()
 	if sh.phase == node.Doing && !sh.waitUntil(10*time.Second, func() bool { return !sh.m.osd.hasNooutUnit }) {

@@ -3,12 +3,11 @@ package sim
 import (
 	"time"
 
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
 // opBlockTraffic is op_block for a drill that blocks whole links of a machine. It knows neither splits nor the arbiter.
-func (sh *shell) opBlockTraffic(o node.Op) error {
+func (sh *shell) opBlockTraffic(o op.Op) error {
 	if err := sh.takeQuickStep(); err != nil || sh.m.blocked != nil {
 		return err
 	}
@@ -32,7 +31,7 @@ func (sh *shell) opBlockTraffic(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opUnblockTraffic(node.Op) error {
+func (sh *shell) opUnblockTraffic(op.Op) error {
 	sh.m.unblock()
 	return sh.takeQuickStep()
 }

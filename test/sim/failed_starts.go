@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 )
@@ -42,7 +41,7 @@ func (p *pacemakerCluster) failStart(c *controller, i int) {
 	}
 }
 
-func (sh *shell) opConfineFailure(o node.Op) error {
+func (sh *shell) opConfineFailure(o op.Op) error {
 	if err := sh.changeCIB(func(*cibConfig) {}); err != nil {
 		return err
 	}

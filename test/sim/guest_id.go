@@ -31,7 +31,7 @@ func (m *Machine) vmFile(number string) string {
 	return "nodes/" + m.name + "/qemu-server/" + number + ".conf"
 }
 
-func (sh *shell) opChangeGuestID(o node.Op) error {
+func (sh *shell) opChangeGuestID(o op.Op) error {
 	c := op.IDChangeOf(o)
 	key := sh.entry.id + " " + c.Old
 	if sh.m.guests.progress[key] == nil {
@@ -43,7 +43,7 @@ func (sh *shell) opChangeGuestID(o node.Op) error {
 	return sh.moveGuest(sh.m.guests.progress[key], c.Old, c.New)
 }
 
-func (sh *shell) opRestoreGuestID(o node.Op) error {
+func (sh *shell) opRestoreGuestID(o op.Op) error {
 	c := op.IDChangeOf(o)
 	if progress := sh.m.guests.progress[sh.entry.id+" "+c.Old]; progress != nil {
 		return sh.moveGuest(progress, c.New, c.Old)

@@ -134,7 +134,7 @@ func (h *haManager) isBackingUp(m *Machine) bool {
 	return h != nil && m == h.backupOn && m.boots == 0 && h.w.now < h.backupEnd
 }
 
-func (sh *shell) opAwaitTasks(o node.Op) error {
+func (sh *shell) opAwaitTasks(o op.Op) error {
 	awaitsBackup := slices.Contains(op.AwaitedNodesOf(o), sh.m.name) && !op.AwaitsOnlyMigrations(o)
 	if awaitsBackup && !sh.waitUntil(time.Minute, func() bool { return !sh.w.ha.isBackingUp(sh.m) }) {
 		return node.ErrPending
@@ -166,7 +166,7 @@ func withoutWords(lines, words string) string {
 	return left
 }
 
-func (sh *shell) opCheckNoOtherGuests(o node.Op) error {
+func (sh *shell) opCheckNoOtherGuests(o op.Op) error {
 	if err := sh.checkOnlyGuests(op.GuestsOf(o)); err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (sh *shell) checkOnlyGuests(allowed []string) error {
 	return nil
 }
 
-func (sh *shell) opStopGuests(o node.Op) error {
+func (sh *shell) opStopGuests(o op.Op) error {
 	if err := runAll(func() error { return sh.rememberGuests(op.GuestsOf(o)) }, sh.awaitGuestShutdown); err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (h *haManager) claimGuest(g *plainGuest) *receipt {
 	return h.receipts[g.id]
 }
 
-func (sh *shell) opMigrateGuests(o node.Op) error {
+func (sh *shell) opMigrateGuests(o op.Op) error {
 	h, m := sh.w.ha, sh.m
 	isIdle := func() bool { u := h.units[m]; return u == nil || u.boot != m.boots || len(u.moves) == 0 }
 	if !isIdle() {
@@ -274,7 +274,7 @@ func (h *haManager) migrateNext(m *Machine, u *migrationUnit) {
 	})
 }
 
-func (sh *shell) opRunGuests(o node.Op) error {
+func (sh *shell) opRunGuests(o op.Op) error {
 	if len(op.GuestsOf(o)) == 0 {
 		return sh.takeQuickStep()
 	}
@@ -289,7 +289,7 @@ func (sh *shell) opRunGuests(o node.Op) error {
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opRunNotedGuests(o node.Op) error {
+func (sh *shell) opRunNotedGuests(o op.Op) error {
 	h, guests := sh.w.ha, sh.m.File(sh.guestRecord())
 	if op.RunsDisplacedGuests(o) {
 		guests = sh.m.File(displacedPath)
@@ -312,7 +312,7 @@ func (sh *shell) opRunNotedGuests(o node.Op) error {
 	)
 }
 
-func (sh *shell) opMarkDrained(o node.Op) error {
+func (sh *shell) opMarkDrained(o op.Op) error {
 	if op.SwitchesOn(o) {
 		return sh.replaceFile(byHandPath, sh.entry.id)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 )
 
@@ -22,7 +21,7 @@ func (sh *shell) waitUntil(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-func (sh *shell) opAwaitHASettled(node.Op) error {
+func (sh *shell) opAwaitHASettled(op.Op) error {
 	h, m := sh.w.ha, sh.m
 	if h == nil {
 		return nil
@@ -44,7 +43,7 @@ func (sh *shell) opAwaitHASettled(node.Op) error {
 	return nil
 }
 
-func (sh *shell) opCheckNoHAGuests(o node.Op) error {
+func (sh *shell) opCheckNoHAGuests(o op.Op) error {
 	h := sh.w.ha
 	if h == nil || !sh.m.Active("pve-cluster") || !sh.m.pve.joined {
 		return nil
@@ -65,7 +64,7 @@ func (sh *shell) opCheckNoHAGuests(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opBeginHAServiceStop(o node.Op) error {
+func (sh *shell) opBeginHAServiceStop(o op.Op) error {
 	h, m := sh.w.ha, sh.m
 	switch {
 	case h == nil:
@@ -87,7 +86,7 @@ func (sh *shell) opBeginHAServiceStop(o node.Op) error {
 }
 
 // opStopHAService is `op_quiet`.
-func (sh *shell) opStopHAService(o node.Op) error {
+func (sh *shell) opStopHAService(o op.Op) error {
 	h, m := sh.w.ha, sh.m
 	switch {
 	case h == nil:
@@ -109,8 +108,8 @@ func (sh *shell) opStopHAService(o node.Op) error {
 func (sh *shell) hasLRMStoppedIfAsked() bool { return sh.m.units[lrmUnit].active != "deactivating" }
 
 // withWorkload returns an operation that has one form beside HA guests, and another beside Pacemaker.
-func withWorkload(besideHA, besidePacemaker func(*shell, node.Op) error) func(*shell, node.Op) error {
-	return func(sh *shell, o node.Op) error {
+func withWorkload(besideHA, besidePacemaker func(*shell, op.Op) error) func(*shell, op.Op) error {
+	return func(sh *shell, o op.Op) error {
 		if sh.w.ha != nil {
 			return besideHA(sh, o)
 		}
@@ -118,7 +117,7 @@ func withWorkload(besideHA, besidePacemaker func(*shell, node.Op) error) func(*s
 	}
 }
 
-func (sh *shell) beginMaintenance(node.Op) error {
+func (sh *shell) beginMaintenance(op.Op) error {
 	h := sh.w.ha
 	if h.nodes[sh.m].inMaintenance || slices.Contains(h.commands, "enable-node-maintenance "+sh.m.name) {
 		return sh.awaitMaintenance(true)
@@ -129,7 +128,7 @@ func (sh *shell) beginMaintenance(node.Op) error {
 	return sh.setMaintenance("enable")
 }
 
-func (sh *shell) endMaintenance(o node.Op) error {
+func (sh *shell) endMaintenance(o op.Op) error {
 	if !sh.mayUndrain(o) {
 		return sh.takeQuickStep()
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -119,7 +118,7 @@ func (w *World) editIfDue() {
 	if e.due = nil; !m.up || len(m.Open()) == 0 {
 		return
 	}
-	for _, path := range []string{hosts.Path, network.InterfacesPath} {
+	for _, path := range []string{hosts.Path, node.InterfacesPath} {
 		if text := m.File(path); text != "" && (path == hosts.Path || style.conflicts) {
 			m.SetFile(path, style.editText(path, text))
 			e.files = append(e.files, editedFile{m, path})

@@ -67,7 +67,7 @@ func (m *Machine) answeringAddresses(addresses []string) []string {
 	return answering
 }
 
-func (sh *shell) opCheckNodeDown(o node.Op) error {
+func (sh *shell) opCheckNodeDown(o op.Op) error {
 	lost := op.LostNodeOf(o)
 	if err := runAll(func() error { return sh.opAwaitWritable(o) }, func() error { return sh.takeStep(2*time.Second, 3*time.Second) }); err != nil {
 		return err
@@ -79,7 +79,7 @@ func (sh *shell) opCheckNodeDown(o node.Op) error {
 }
 
 // takeGuest returns a guest if its file is on a machine, once /etc/pve is writable.
-func (sh *shell) takeGuest(o node.Op, id string, on *Machine) (*plainGuest, error) {
+func (sh *shell) takeGuest(o op.Op, id string, on *Machine) (*plainGuest, error) {
 	if err := runAll(sh.takeQuickStep, func() error { return sh.opAwaitWritable(o) }); err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (sh *shell) takeGuest(o node.Op, id string, on *Machine) (*plainGuest, erro
 	return nil, nil
 }
 
-func (sh *shell) opRecoverGuest(o node.Op) error {
+func (sh *shell) opRecoverGuest(o op.Op) error {
 	h, r := sh.w.ha, op.RecoveryOf(o)
 	lost := sh.w.machines[r.From]
 	g, err := sh.takeGuest(o, r.Guest, lost)
@@ -110,7 +110,7 @@ func (sh *shell) opRecoverGuest(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opRevertRecovery(o node.Op) error {
+func (sh *shell) opRevertRecovery(o op.Op) error {
 	h, r := sh.w.ha, op.RecoveryOf(o)
 	if left := h.receipts[r.Guest]; left == nil || left.place != sh.m {
 		return sh.takeQuickStep()
@@ -125,12 +125,12 @@ func (sh *shell) opRevertRecovery(o node.Op) error {
 }
 
 // opDetachGuest only needs /etc/pve, because simulated guests have no volumes and no replication jobs.
-func (sh *shell) opDetachGuest(o node.Op) error {
+func (sh *shell) opDetachGuest(o op.Op) error {
 	_, err := sh.takeGuest(o, op.RecoveryOf(o).Guest, sh.m)
 	return err
 }
 
-func (sh *shell) opAwaitHARecovery(o node.Op) error {
+func (sh *shell) opAwaitHARecovery(o op.Op) error {
 	h := sh.w.ha
 	isAwaited := func(g *haGuest) bool { return slices.Contains(op.GuestsOf(o), g.id) && g.runsOn == nil }
 	if !sh.waitUntil(time.Minute, func() bool { return !slices.ContainsFunc(h.guests, isAwaited) }) {
@@ -150,12 +150,12 @@ func (h *haManager) recoveredFrom(m *Machine) []string {
 	return ids
 }
 
-func (sh *shell) opClaimRecovered(o node.Op) error {
+func (sh *shell) opClaimRecovered(o op.Op) error {
 	guests := strings.Join(op.GuestsOf(o), "\n") + "\n"
 	return sh.replaceFile(displacedPath, withoutWords(sh.m.File(displacedPath), guests)+guests)
 }
 
-func (sh *shell) opForgetRecovered(o node.Op) error {
+func (sh *shell) opForgetRecovered(o op.Op) error {
 	for _, id := range op.GuestsOf(o) {
 		if r := sh.w.ha.receipts[id]; r != nil {
 			r.isRecovery = false

@@ -18,7 +18,7 @@ import (
 type Machine struct {
 	// Fail is asked before each operation of a step, and with zero values before
 	// a journal is begun; its error is that operation's.
-	Fail func(note node.Note, op node.Op) error
+	Fail func(note node.Note, op op.Op) error
 	// Deaf: no admin reaches it. The cluster does.
 	Deaf bool
 	// MissEnd: it is cut off when it is to be told that an operation is over.

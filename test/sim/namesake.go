@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
@@ -103,7 +104,7 @@ func (n *namesake) Begin(context.Context, node.Entry, map[string][]byte, []strin
 	return n.reportTouch("a journal")
 }
 
-func (n *namesake) Do(_ context.Context, _ string, note node.Note, _ []node.Op, _ time.Duration) error {
+func (n *namesake) Do(_ context.Context, _ string, note node.Note, _ []op.Op, _ time.Duration) error {
 	return n.reportTouch(note.String())
 }
 

@@ -25,14 +25,14 @@ type trial struct{ text string }
 
 // isSevered reports whether the machine's own network keeps all admins out.
 func (m *Machine) isSevered() bool {
-	text := m.File(network.InterfacesPath)
+	text := m.File(node.InterfacesPath)
 	if m.trial != nil {
 		text = m.trial.text
 	}
 	return strings.HasSuffix(text, severingLine)
 }
 
-func (sh *shell) opTryNetwork(o node.Op) error {
+func (sh *shell) opTryNetwork(o op.Op) error {
 	if sh.fileHash(o.Path) == o.Blob || sh.m.trial != nil {
 		return nil
 	}
@@ -67,21 +67,21 @@ func (sh *shell) opTryNetwork(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opAwaitNetwork(o node.Op) error {
+func (sh *shell) opAwaitNetwork(o op.Op) error {
 	if sh.m.trial == nil && sh.fileHash(o.Path) != o.Blob {
 		return errors.New("the node reverted to its old network configuration")
 	}
 	return nil
 }
 
-func (sh *shell) opCheckPendingFile(o node.Op) error {
+func (sh *shell) opCheckPendingFile(o op.Op) error {
 	if sh.fileHash(o.Path+".new") == o.Blob {
 		return nil
 	}
 	return sh.checkUnchanged(o.Path+".new", o.Base)
 }
 
-func (sh *shell) opKeepNetwork(o node.Op) error {
+func (sh *shell) opKeepNetwork(o op.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return sh.dropPending(o)
 	}
@@ -93,14 +93,14 @@ func (sh *shell) opKeepNetwork(o node.Op) error {
 	return err
 }
 
-func (sh *shell) dropPending(o node.Op) error {
+func (sh *shell) dropPending(o op.Op) error {
 	if sh.fileHash(o.Path+".new") != o.Blob {
 		return nil
 	}
 	return runAll(func() error { return sh.removeFile(o.Path + ".new") }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opRevertNetwork(o node.Op) error {
+func (sh *shell) opRevertNetwork(o op.Op) error {
 	if err := sh.takeStep(300*time.Millisecond, 2*time.Second); err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (p *player) judgeNetworks() {
 		if m.isSevered() || m.trial != nil {
 			p.Trouble(m.name + " is cut off by its own network")
 		}
-		isChanged := m.File(network.InterfacesPath) != string(networkOf(i+1).File.Bytes())
+		isChanged := m.File(node.InterfacesPath) != string(networkOf(i+1).File.Bytes())
 		switch {
 		case p.sc.Stages: // the change is only written down
 			isChanged = m.File(pending) != ""

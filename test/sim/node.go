@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -465,7 +466,7 @@ func (c *conn) Journal(ctx context.Context, op string) (*node.Entry, error) {
 	return e, err
 }
 
-func (c *conn) Do(ctx context.Context, op string, note node.Note, ops []node.Op, timeout time.Duration) error {
+func (c *conn) Do(ctx context.Context, op string, note node.Note, ops []op.Op, timeout time.Duration) error {
 	_, err := c.callMachine(ctx, note.String(), timeout, func(sh *shell) (any, error) {
 		if err := sh.checkLock(); err != nil {
 			return nil, err

@@ -114,7 +114,7 @@ func (sh *shell) checkConfig(name string) error {
 }
 
 // operations has the function op_... of cluster/node/script for each kind of operation.
-var operations = map[node.OpKind]func(*shell, node.Op) error{
+var operations = map[op.Kind]func(*shell, op.Op) error{
 	op.KindPutFile:        (*shell).opPutFile,
 	op.KindStageFile:      (*shell).opStageFile,
 	op.KindWriteFile:      (*shell).opWriteFile,
@@ -132,8 +132,8 @@ var operations = map[node.OpKind]func(*shell, node.Op) error{
 
 	op.KindStartUnit:        (*shell).opStartUnit,
 	op.KindStopUnit:         (*shell).opStopUnit,
-	op.KindEnableUnit:       func(sh *shell, o node.Op) error { return sh.enableUnit(o.Unit, true) },
-	op.KindDisableUnit:      func(sh *shell, o node.Op) error { return sh.enableUnit(o.Unit, false) },
+	op.KindEnableUnit:       func(sh *shell, o op.Op) error { return sh.enableUnit(o.Unit, true) },
+	op.KindDisableUnit:      func(sh *shell, o op.Op) error { return sh.enableUnit(o.Unit, false) },
 	op.KindResetBoot:        (*shell).opResetBoot,
 	op.KindResetUnit:        (*shell).opResetUnit,
 	op.KindRestartUnit:      (*shell).opRestartUnit,
@@ -141,7 +141,7 @@ var operations = map[node.OpKind]func(*shell, node.Op) error{
 	op.KindStopHAService:    (*shell).opStopHAService,
 	op.KindStartHAService:   (*shell).opStartHAService,
 
-	op.KindReloadConf:       func(sh *shell, _ node.Op) error { return sh.reloadCorosync() },
+	op.KindReloadConf:       func(sh *shell, _ op.Op) error { return sh.reloadCorosync() },
 	op.KindRereadKey:        (*shell).opRereadKey,
 	op.KindGiveVotes:        (*shell).opGiveVotes,
 	op.KindExpectVotes:      (*shell).opExpectVotes,
@@ -151,7 +151,7 @@ var operations = map[node.OpKind]func(*shell, node.Op) error{
 	op.KindRetransmitAtOnce: (*shell).opNothing, // changes only how soon a lost message is sent again
 
 	op.KindInstallCertificate: (*shell).opInstallCertificate,
-	op.KindUnregisterDevice:   func(sh *shell, o node.Op) error { return sh.stopUnit(o.Unit) },
+	op.KindUnregisterDevice:   func(sh *shell, o op.Op) error { return sh.stopUnit(o.Unit) },
 
 	op.KindTryNetwork:         (*shell).opTryNetwork,
 	op.KindTryNetworkDetached: (*shell).opTryNetwork,
@@ -274,7 +274,7 @@ var operations = map[node.OpKind]func(*shell, node.Op) error{
 	op.KindStopStrayResources: (*shell).opStopStrayResources,
 }
 
-func (sh *shell) runOp(o node.Op) error {
+func (sh *shell) runOp(o op.Op) error {
 	run := operations[o.Kind]
 	if run == nil {
 		return fmt.Errorf("op_%s: command not found", o.Kind)
@@ -283,9 +283,9 @@ func (sh *shell) runOp(o node.Op) error {
 }
 
 // opNothing succeeds unless a fault strikes. Each row that has it says why its Op can do no harm.
-func (sh *shell) opNothing(node.Op) error { return sh.takeQuickStep() }
+func (sh *shell) opNothing(op.Op) error { return sh.takeQuickStep() }
 
-func (sh *shell) opPutFile(o node.Op) error {
+func (sh *shell) opPutFile(o op.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return runAll(func() error { return sh.changeMode(o.Path, parseMode(o.Mode)) }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 	}
@@ -293,25 +293,25 @@ func (sh *shell) opPutFile(o node.Op) error {
 		func() error { return sh.installFile(o.Blob, o.Path, o.Mode) })
 }
 
-func (sh *shell) opWriteFile(o node.Op) error {
+func (sh *shell) opWriteFile(o op.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return nil
 	}
 	return runAll(func() error { return sh.checkUnchanged(o.Path, o.Base) }, func() error { return sh.installFile(o.Blob, o.Path+".new", o.Mode) })
 }
 
-func (sh *shell) opStageFile(o node.Op) error {
+func (sh *shell) opStageFile(o op.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return nil
 	}
 	return runAll(func() error { return sh.opWriteFile(o) }, func() error { return sh.checkConfig(o.Path + ".new") })
 }
 
-func (sh *shell) opNoteKeyVersion(o node.Op) error {
+func (sh *shell) opNoteKeyVersion(o op.Op) error {
 	return sh.replaceFile(o.Path, fmt.Sprintf("%s\n%d\n", o.Blob, o.Version))
 }
 
-func (sh *shell) opNoteOldKey(o node.Op) error {
+func (sh *shell) opNoteOldKey(o op.Op) error {
 	var nodes []string
 	if hash, names, _ := strings.Cut(sh.m.File(o.Path), "\n"); hash == o.Blob {
 		nodes = strings.Fields(names)
@@ -324,7 +324,7 @@ func (sh *shell) opNoteOldKey(o node.Op) error {
 	return sh.replaceFile(o.Path, o.Blob+"\n"+strings.Join(nodes, " ")+"\n")
 }
 
-func (sh *shell) opTestConf(o node.Op) error {
+func (sh *shell) opTestConf(o op.Op) error {
 	if o.Blob == "" {
 		return sh.checkConfig(o.Path)
 	}
@@ -332,7 +332,7 @@ func (sh *shell) opTestConf(o node.Op) error {
 		func() error { return sh.removeFile(o.Path + ".new") })
 }
 
-func (sh *shell) opMoveAside(o node.Op) error {
+func (sh *shell) opMoveAside(o op.Op) error {
 	file := sh.m.disk.files[o.Path]
 	if file == nil {
 		return nil
@@ -344,7 +344,7 @@ func (sh *shell) opMoveAside(o node.Op) error {
 	return runAll(func() error { return sh.renameFile(o.Path, o.Path+".bak") }, func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opSwapFile(o node.Op) error {
+func (sh *shell) opSwapFile(o op.Op) error {
 	if sh.fileHash(o.Path) == o.Blob {
 		return sh.syncDir(path.Dir(o.Path))
 	}
@@ -358,14 +358,14 @@ func (sh *shell) opSwapFile(o node.Op) error {
 		func() error { return sh.syncDir(path.Dir(o.Path)) })
 }
 
-func (sh *shell) opUnstageFile(o node.Op) error {
+func (sh *shell) opUnstageFile(o op.Op) error {
 	if !sh.isKnown(o.Path + ".new") {
 		return nil
 	}
 	return sh.removeFile(o.Path + ".new")
 }
 
-func (sh *shell) opTakeBackFile(o node.Op) error {
+func (sh *shell) opTakeBackFile(o op.Op) error {
 	if err := sh.checkUnchanged(o.Path, ""); err != nil {
 		return err
 	}
@@ -378,7 +378,7 @@ func (sh *shell) opTakeBackFile(o node.Op) error {
 	return sh.installFile(o.Blob, o.Path, "0644")
 }
 
-func (sh *shell) opRestoreFile(o node.Op) error {
+func (sh *shell) opRestoreFile(o op.Op) error {
 	if o.Unit != "" && sh.entry.units[o.Unit].active != "active" && sh.m.Active(o.Unit) {
 		return nil
 	}
@@ -388,11 +388,11 @@ func (sh *shell) opRestoreFile(o node.Op) error {
 	return sh.restoreFile(o.Path)
 }
 
-func (sh *shell) opStartUnit(o node.Op) error {
+func (sh *shell) opStartUnit(o op.Op) error {
 	return sh.startUnit(o.Unit)
 }
 
-func (sh *shell) opStopUnit(o node.Op) error {
+func (sh *shell) opStopUnit(o op.Op) error {
 	for _, unit := range op.UnitsDisabledBy(o) {
 		if err := sh.enableUnit(unit, false); err != nil {
 			return err
@@ -401,7 +401,7 @@ func (sh *shell) opStopUnit(o node.Op) error {
 	return sh.stopUnit(o.Unit)
 }
 
-func (sh *shell) opResetBoot(o node.Op) error {
+func (sh *shell) opResetBoot(o op.Op) error {
 	was, ok := sh.entry.units[o.Unit]
 	if !ok {
 		return nil
@@ -409,7 +409,7 @@ func (sh *shell) opResetBoot(o node.Op) error {
 	return sh.enableUnit(o.Unit, was.enabled)
 }
 
-func (sh *shell) opResetUnit(o node.Op) error {
+func (sh *shell) opResetUnit(o op.Op) error {
 	if err := sh.opResetBoot(o); err != nil {
 		return err
 	}
@@ -422,7 +422,7 @@ func (sh *shell) opResetUnit(o node.Op) error {
 	return sh.ensureRunning(o.Unit)
 }
 
-func (sh *shell) opRestartUnit(o node.Op) error {
+func (sh *shell) opRestartUnit(o op.Op) error {
 	step := op.RequiredStepOf(o)
 	if step != "" && !slices.Contains(sh.entry.readNotes(), node.Note{Phase: node.Doing, Step: step}) {
 		return nil
@@ -435,7 +435,7 @@ func (sh *shell) opRestartUnit(o node.Op) error {
 	return runAll(func() error { return sh.stopUnit(o.Unit) }, func() error { return sh.startUnit(o.Unit) })
 }
 
-func (sh *shell) opStartUnitIfItRan(o node.Op) error {
+func (sh *shell) opStartUnitIfItRan(o op.Op) error {
 	if sh.entry.units[o.Unit].active != "active" {
 		return nil
 	}
@@ -456,7 +456,7 @@ func (m *Machine) lacksCorosync(unit string) bool {
 }
 
 // stopHAUnit stops a unit of HA, which lets its watchdog go only with quorum.
-func (sh *shell) stopHAUnit(o node.Op) error {
+func (sh *shell) stopHAUnit(o op.Op) error {
 	m := sh.m
 	for waited := time.Duration(0); o.Unit == "pve-ha-lrm" && m.Armed() && !m.canWritePVE(); waited += time.Second {
 		if waited == time.Minute { // the watchdog does not wait for five
@@ -469,7 +469,7 @@ func (sh *shell) stopHAUnit(o node.Op) error {
 	return sh.stopUnit(o.Unit)
 }
 
-func (sh *shell) opGiveVotes(o node.Op) error {
+func (sh *shell) opGiveVotes(o op.Op) error {
 	member, votes := op.VotesOf(o)
 	if err := sh.takeStep(time.Millisecond, 10*time.Millisecond); err != nil {
 		return err
@@ -480,7 +480,7 @@ func (sh *shell) opGiveVotes(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opExpectVotes(o node.Op) error {
+func (sh *shell) opExpectVotes(o op.Op) error {
 	if err := sh.takeStep(time.Millisecond, 10*time.Millisecond); err != nil {
 		return err
 	}
@@ -498,7 +498,7 @@ func (sh *shell) opExpectVotes(o node.Op) error {
 }
 
 // opReachAddresses finds a machine by its number, which is in all of its addresses.
-func (sh *shell) opReachAddresses(o node.Op) error {
+func (sh *shell) opReachAddresses(o op.Op) error {
 	for _, addr := range op.AddressesOf(o) {
 		for _, m := range sh.w.all {
 			if strings.HasSuffix(addr, fmt.Sprintf(".%d", m.number)) && (!sh.w.areLinked(sh.m, m) || isCut(addr, false, sh.m, m)) {
@@ -652,7 +652,7 @@ func (sh *shell) reloadCorosync() error {
 
 // opRereadKey makes corosync run its file. The machine with the node id asks for a reload. If
 // that does not reach this machine, it asks for one itself. Then it waits for the token.
-func (sh *shell) opRereadKey(o node.Op) error {
+func (sh *shell) opRereadKey(o op.Op) error {
 	c := sh.m.corosync
 	if c == nil {
 		return nil
@@ -691,7 +691,7 @@ func (sh *shell) opRereadKey(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opNoteUsedIDs(o node.Op) error {
+func (sh *shell) opNoteUsedIDs(o op.Op) error {
 	used := sh.m.usedIDs()
 	if used.Cluster != op.ClusterOf(o) {
 		used = node.UsedIDs{Cluster: op.ClusterOf(o)}

@@ -30,8 +30,8 @@ type testFiles map[string]testFile
 type fileCase struct {
 	name    string
 	before  testFiles
-	earlier []node.Op // what the operation has done before op
-	op      node.Op
+	earlier []op.Op // what the operation has done before op
+	op      op.Op
 	after   testFiles // nil: as before
 	status  int       // of the script
 }
@@ -95,16 +95,16 @@ func fileCases() ([]fileCase, map[string][]byte) {
 	openKey, newKey := testFile{"old key", 0o644}, testFile{"new key", 0o400}
 
 	// change returns an Op that goes from v1 to another corosync.conf.
-	change := func(kind node.OpKind, to testFile) node.Op {
-		return node.Op{Kind: kind, Path: conf, Blob: hash(to), Base: hash(v1), Mode: "0644"}
+	change := func(kind op.Kind, to testFile) op.Op {
+		return op.Op{Kind: kind, Path: conf, Blob: hash(to), Base: hash(v1), Mode: "0644"}
 	}
 	put, write, stage, swap := change(op.KindPutFile, v2), change(op.KindWriteFile, v2), change(op.KindStageFile, v2), change(op.KindSwapFile, v2)
-	putKey := node.Op{Kind: op.KindPutFile, Path: key, Blob: hash(newKey), Mode: "0400"}
-	unswap := func(blob string) node.Op {
-		return node.Op{Kind: op.KindRollBackFile, Path: conf, Blob: blob, Base: hash(v2)}
+	putKey := op.Op{Kind: op.KindPutFile, Path: key, Blob: hash(newKey), Mode: "0400"}
+	unswap := func(blob string) op.Op {
+		return op.Op{Kind: op.KindRollBackFile, Path: conf, Blob: blob, Base: hash(v2)}
 	}
-	ids := func(cluster string, id uint32, version uint64) node.Op {
-		return node.Op{Kind: op.KindNoteUsedIDs, Name: cluster, N: id, Version: version}
+	ids := func(cluster string, id uint32, version uint64) op.Op {
+		return op.Op{Kind: op.KindNoteUsedIDs, Name: cluster, N: id, Version: version}
 	}
 	old, changed := testFiles{conf: v1}, testFiles{conf: v3}
 	staged, replaced := testFiles{conf: v1, conf + ".new": v2}, testFiles{conf: v2, conf + ".bak": v1}
@@ -129,26 +129,26 @@ func fileCases() ([]fileCase, map[string][]byte) {
 		{name: "stage refuses an invalid file", before: old, op: change(op.KindStageFile, invalid), status: 1,
 			after: testFiles{conf: v1, conf + ".new": invalid}},
 		{name: "test of a blob", before: old, op: change(op.KindTestConf, v2)},
-		{name: "test of an invalid file", before: testFiles{conf: invalid}, op: node.Op{Kind: op.KindTestConf, Path: conf}, status: 1},
+		{name: "test of an invalid file", before: testFiles{conf: invalid}, op: op.Op{Kind: op.KindTestConf, Path: conf}, status: 1},
 		{name: "pending accepts its own file", before: staged, op: change(op.KindCheckPendingFile, v2)},
 		{name: "pending refuses another file", before: withCopies, op: change(op.KindCheckPendingFile, v2), status: 77},
-		{name: "unstage", before: staged, op: node.Op{Kind: op.KindUnstageFile, Path: conf}, after: old},
+		{name: "unstage", before: staged, op: op.Op{Kind: op.KindUnstageFile, Path: conf}, after: old},
 
 		{name: "swap", before: staged, op: swap, after: replaced},
 		{name: "swap refuses a changed file", before: testFiles{conf: v3, conf + ".new": v2}, op: swap, status: 77},
 		{name: "swap refuses what was not staged", before: withCopies, op: swap, status: 77},
-		{name: "unswap restores the backup", before: withBackup, earlier: []node.Op{stage, swap}, op: unswap("")},
-		{name: "unswap to the old content", before: withBackup, earlier: []node.Op{stage, swap}, op: unswap(hash(v1))},
-		{name: "unswap to a newer version", before: old, earlier: []node.Op{stage, swap}, op: unswap(hash(v3)),
+		{name: "unswap restores the backup", before: withBackup, earlier: []op.Op{stage, swap}, op: unswap("")},
+		{name: "unswap to the old content", before: withBackup, earlier: []op.Op{stage, swap}, op: unswap(hash(v1))},
+		{name: "unswap to a newer version", before: old, earlier: []op.Op{stage, swap}, op: unswap(hash(v3)),
 			after: testFiles{conf: v3, conf + ".bak": v1}},
-		{name: "unswap before the swap", before: old, earlier: []node.Op{stage}, op: unswap("")},
+		{name: "unswap before the swap", before: old, earlier: []op.Op{stage}, op: unswap("")},
 
 		{name: "aside", before: old, op: op.MoveAside(conf), after: testFiles{conf + ".bak": v1}},
 		{name: "aside protects a key", before: testFiles{key: openKey}, op: op.MoveAside(key),
 			after: testFiles{key + ".bak": private(openKey.Text)}},
-		{name: "restore after put", before: withCopies, earlier: []node.Op{put}, op: op.RestoreFile(conf)},
-		{name: "restore after aside", before: testFiles{key: openKey}, earlier: []node.Op{op.MoveAside(key)}, op: op.RestoreFile(key)},
-		{name: "restore removes a new file", before: old, earlier: []node.Op{putKey}, op: op.RestoreFile(key)},
+		{name: "restore after put", before: withCopies, earlier: []op.Op{put}, op: op.RestoreFile(conf)},
+		{name: "restore after aside", before: testFiles{key: openKey}, earlier: []op.Op{op.MoveAside(key)}, op: op.RestoreFile(key)},
+		{name: "restore removes a new file", before: old, earlier: []op.Op{putKey}, op: op.RestoreFile(key)},
 
 		{name: "ids of a new cluster", op: ids("a", 3, 7), after: usedIDs},
 		{name: "ids only grow", before: usedIDs, op: ids("a", 2, 9), after: testFiles{idsPath: private("a\n3\n9\n")}},
@@ -161,7 +161,7 @@ func fileCases() ([]fileCase, map[string][]byte) {
 }
 
 // beginInSimulator begins an operation on a simulated machine, and returns a function that does a step of it.
-func beginInSimulator(t *testing.T, c fileCase, blobs map[string][]byte) func(node.Op) stepResult {
+func beginInSimulator(t *testing.T, c fileCase, blobs map[string][]byte) func(op.Op) stepResult {
 	t.Helper()
 	w := New("n1")
 	disk, n := w.Machine("n1").disk, w.Admin(1).Nodes()["n1"]
@@ -174,9 +174,9 @@ func beginInSimulator(t *testing.T, c fileCase, blobs map[string][]byte) func(no
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(o node.Op) stepResult {
+	return func(o op.Op) stepResult {
 		result := stepResult{Files: testFiles{}}
-		if err := n.Do(t.Context(), testOperation, node.Note{Phase: node.Doing, Step: "s"}, []node.Op{o}, 0); err != nil {
+		if err := n.Do(t.Context(), testOperation, node.Note{Phase: node.Doing, Step: "s"}, []op.Op{o}, 0); err != nil {
 			result.Message = err.Error()
 		}
 		for name, i := range disk.files {
@@ -190,7 +190,7 @@ func beginInSimulator(t *testing.T, c fileCase, blobs map[string][]byte) func(no
 
 // beginInScript begins an operation with change.sh, in a directory that stands for the root of a node.
 // It returns a function that does a step of it.
-func beginInScript(t *testing.T, c fileCase, blobs map[string][]byte) func(node.Op) (stepResult, int) {
+func beginInScript(t *testing.T, c fileCase, blobs map[string][]byte) func(op.Op) (stepResult, int) {
 	t.Helper()
 	root := t.TempDir()
 	writeTestFiles(t, root, c.before)
@@ -226,7 +226,7 @@ printf '|%s' $?`
 	if message, status := call(append(args, "2", root+node.ConfPath, root+node.KeyPath, "0")...); status != 0 {
 		t.Fatalf("begin: %s", message)
 	}
-	return func(o node.Op) (stepResult, int) {
+	return func(o op.Op) (stepResult, int) {
 		message, status := call("step", testOperation, "do", "did", "s", string(o.Kind), inRoot.Replace(o.Path), o.Blob,
 			o.Base, o.Mode, o.Unit, o.Name, strconv.Itoa(int(o.N)), strconv.FormatUint(o.Version, 10))
 		if status == 0 { // clusterctl reads the output only after a failure

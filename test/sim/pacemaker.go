@@ -66,7 +66,7 @@ func (m *Machine) learnNodes() {
 }
 
 // opForgetNode is crm_node -R.
-func (sh *shell) opForgetNode(o node.Op) error {
+func (sh *shell) opForgetNode(o op.Op) error {
 	if err := sh.takeQuickStep(); err != nil {
 		return err
 	}

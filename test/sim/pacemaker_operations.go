@@ -20,8 +20,8 @@ const drainedPath = node.JournalDir + "/drained"
 var errNoController = errors.New("could not connect to the CIB: Transport endpoint is not connected")
 
 // withPacemaker returns an operation that does nothing in a world without a pacemakerCluster.
-func withPacemaker(run func(*shell, node.Op) error) func(*shell, node.Op) error {
-	return func(sh *shell, o node.Op) error {
+func withPacemaker(run func(*shell, op.Op) error) func(*shell, op.Op) error {
+	return func(sh *shell, o op.Op) error {
 		if err := sh.takeQuickStep(); err != nil || sh.w.pacemaker == nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (sh *shell) changeCIB(change func(*cibConfig)) error {
 	return nil
 }
 
-func (sh *shell) opAwaitPacemaker(node.Op) error {
+func (sh *shell) opAwaitPacemaker(op.Op) error {
 	hasJoined := func() bool {
 		c := sh.w.pacemaker.controllers[sh.m]
 		return c != nil && c.hasJoined()
@@ -81,11 +81,11 @@ func (sh *shell) opAwaitPacemaker(node.Op) error {
 	return nil
 }
 
-func (sh *shell) opSetMaintenance(o node.Op) error {
+func (sh *shell) opSetMaintenance(o op.Op) error {
 	return sh.changeCIB(func(config *cibConfig) { config.maintenance = op.SwitchesOn(o) })
 }
 
-func (sh *shell) opRestoreStandby(o node.Op) error {
+func (sh *shell) opRestoreStandby(o op.Op) error {
 	if p := sh.w.pacemaker; !p.setup.startsInStandby || p.controllers[sh.m] == nil {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (sh *shell) opRestoreStandby(o node.Op) error {
 	})
 }
 
-func (sh *shell) opForgetOnDisk(o node.Op) error {
+func (sh *shell) opForgetOnDisk(o op.Op) error {
 	if sh.m.Active(pacemakerUnit) {
 		return sh.opForgetNode(o)
 	}
@@ -125,7 +125,7 @@ func (sh *shell) forgetInCIB(gone *Machine) error {
 	return nil
 }
 
-func (sh *shell) opDrain(o node.Op) error {
+func (sh *shell) opDrain(o op.Op) error {
 	if err := sh.opAwaitPacemaker(o); err != nil || sh.w.pacemaker.configs[sh.m].standby.has(sh.m) {
 		return err
 	}
@@ -135,7 +135,7 @@ func (sh *shell) opDrain(o node.Op) error {
 	return sh.changeCIB(func(config *cibConfig) { config.standby |= setOf(sh.m) })
 }
 
-func (sh *shell) opUndrain(o node.Op) error {
+func (sh *shell) opUndrain(o op.Op) error {
 	isUp := sh.w.pacemaker.controllers[sh.m] != nil || sh.w.pacemaker.orphaned.has(sh.m) // systemd shows both as active
 	if !sh.mayUndrain(o) || !isUp {
 		return nil
@@ -153,7 +153,7 @@ func (sh *shell) opUndrain(o node.Op) error {
 }
 
 // mayUndrain reports whether this operation has drained the machine, or any other if that is enough.
-func (sh *shell) mayUndrain(o node.Op) bool {
+func (sh *shell) mayUndrain(o op.Op) bool {
 	by := sh.m.File(drainedPath)
 	return by == sh.entry.id || by != "" && op.DrainerOf(o) == op.ByAnyOperation || op.DrainerOf(o) == op.ByAnybody
 }
@@ -162,7 +162,7 @@ func (sh *shell) removeDrainMark() error {
 	return runAll(func() error { return sh.removeFile(drainedPath) }, func() error { return sh.syncDir(node.JournalDir) })
 }
 
-func (sh *shell) opCheckNoResources(node.Op) error {
+func (sh *shell) opCheckNoResources(op.Op) error {
 	c := sh.w.pacemaker.controllers[sh.m]
 	if c == nil {
 		return errNoController

@@ -135,7 +135,7 @@ func (w *World) spoilForPacemaker(act *node.Act) {
 	if w.pacemaker == nil {
 		return
 	}
-	act.Ops = lists.Filter(act.Ops, func(o node.Op) bool {
+	act.Ops = lists.Filter(act.Ops, func(o op.Op) bool {
 		return (!w.Broken[NoStopOrder] || o != op.StopUnit(pacemakerUnit)) &&
 			(!w.Broken[NoMaintenance] || o.Kind != op.KindSetMaintenance) && (!w.Broken[NoUndrain] || o.Kind != op.KindUndrain)
 	})

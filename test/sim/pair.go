@@ -94,7 +94,7 @@ func (m *Machine) readPair(holder uint32) (holderVotes, otherVotes int) {
 	return holderVotes, otherVotes
 }
 
-func (sh *shell) opAddSpareVote(o node.Op) error {
+func (sh *shell) opAddSpareVote(o op.Op) error {
 	vote := op.SpareVoteOf(o)
 	if err := sh.takeQuickStep(); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (sh *shell) opAddSpareVote(o node.Op) error {
 	return sh.setVotes(vote.Holder, vote.Votes+1)
 }
 
-func (sh *shell) opDropSpareVote(o node.Op) error {
+func (sh *shell) opDropSpareVote(o op.Op) error {
 	vote, m := op.SpareVoteOf(o), sh.m
 	if err := sh.takeQuickStep(); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (sh *shell) setVotes(id uint32, votes int) error {
 	return nil
 }
 
-func (sh *shell) opCheckStaysUp(node.Op) error {
+func (sh *shell) opCheckStaysUp(op.Op) error {
 	if sh.m.isGoingDown || sh.m.afterUnlock != nil {
 		return errors.New("the node is about to reboot")
 	}

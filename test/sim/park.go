@@ -67,7 +67,7 @@ func (m *Machine) heldUnits() []string {
 	return slices.DeleteFunc(sortedKeys(m.units), func(unit string) bool { return !m.isHeld(unit) })
 }
 
-func (sh *shell) opHoldUnits(o node.Op) error {
+func (sh *shell) opHoldUnits(o op.Op) error {
 	for _, unit := range op.HeldUnitsOf(o) {
 		if err := sh.replaceFile(holdPath(unit), "[Unit]"); err != nil {
 			return err
@@ -76,7 +76,7 @@ func (sh *shell) opHoldUnits(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opReleaseUnits(o node.Op) error {
+func (sh *shell) opReleaseUnits(o op.Op) error {
 	for _, unit := range sh.m.heldUnits() {
 		if only := op.HeldUnitsOf(o); len(only) > 0 && !slices.Contains(only, unit) {
 			continue
@@ -92,7 +92,7 @@ func (sh *shell) opReleaseUnits(o node.Op) error {
 }
 
 // opSetNodeType makes a node a remote one, which Pacemaker neither fences nor uses, or a member again once it has been seen.
-func (sh *shell) opSetNodeType(o node.Op) error {
+func (sh *shell) opSetNodeType(o op.Op) error {
 	i := slices.IndexFunc(sh.w.all, func(m *Machine) bool { return cmp.Or(m.lastID, uint32(m.number)) == o.N })
 	if i < 0 {
 		return fmt.Errorf("no node has the id %d", o.N)

@@ -63,7 +63,7 @@ func (m *Machine) disarmWatchdog() {
 }
 
 // opStartHAService starts a unit of HA again if it ran before.
-func (sh *shell) opStartHAService(o node.Op) error {
+func (sh *shell) opStartHAService(o op.Op) error {
 	name := o.Unit
 	if sh.entry.units[name].active != "active" || sh.m.Active(name) {
 		return nil
@@ -139,7 +139,7 @@ func (m *Machine) Purged(name string) string {
 }
 
 // opPurgeNodeDirectory removes what /etc/pve has of a node, except guests.
-func (sh *shell) opPurgeNodeDirectory(o node.Op) error {
+func (sh *shell) opPurgeNodeDirectory(o op.Op) error {
 	name := op.NodeNameOf(o)
 	dir := "nodes/" + name + "/"
 	if err := sh.takeStep(time.Millisecond, 50*time.Millisecond); err != nil {
@@ -278,7 +278,7 @@ func (w *World) replicateDatabase(group []*corosync) {
 	}
 }
 
-func (sh *shell) opPublishConf(o node.Op) error {
+func (sh *shell) opPublishConf(o op.Op) error {
 	m := sh.m
 	if sh.fileHash(node.ConfPath) != o.Blob {
 		if o.Base != "" {
@@ -289,7 +289,7 @@ func (sh *shell) opPublishConf(o node.Op) error {
 	return sh.intoPVE(node.PVEConfPath, o, m.Published, m.publishConf)
 }
 
-func (sh *shell) opShareFile(o node.Op) error {
+func (sh *shell) opShareFile(o op.Op) error {
 	name := strings.TrimPrefix(o.Path, "/etc/pve/")
 	return sh.intoPVE(o.Path, o, func() string { return sh.m.Shared(name) }, func(text string) {
 		if was := sh.m.Shared(name); was != "" {
@@ -299,7 +299,7 @@ func (sh *shell) opShareFile(o node.Op) error {
 	})
 }
 
-func (sh *shell) intoPVE(path string, o node.Op, get func() string, set func(string)) error {
+func (sh *shell) intoPVE(path string, o op.Op, get func() string, set func(string)) error {
 	for range 60 {
 		if err := sh.takeStep(time.Millisecond, 50*time.Millisecond); err != nil {
 			return err
@@ -330,7 +330,7 @@ func (sh *shell) intoPVE(path string, o node.Op, get func() string, set func(str
 	return fmt.Errorf("cannot write %s: pmxcfs has no quorum or is not running", path)
 }
 
-func (sh *shell) opAwaitWritable(node.Op) error {
+func (sh *shell) opAwaitWritable(op.Op) error {
 	for range 30 {
 		if sh.m.canWritePVE() {
 			return nil
@@ -342,14 +342,14 @@ func (sh *shell) opAwaitWritable(node.Op) error {
 	return errors.New("timed out after 30s waiting for /etc/pve to become writable")
 }
 
-func (sh *shell) opCheckWatchdogReleased(node.Op) error {
+func (sh *shell) opCheckWatchdogReleased(op.Op) error {
 	if sh.m.Armed() {
 		return errors.New("the watchdog is still armed and would reset the node")
 	}
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opSwitchPmxcfs(o node.Op) error {
+func (sh *shell) opSwitchPmxcfs(o op.Op) error {
 	m := sh.m
 	stop := func() error {
 		if err := sh.takeStep(50*time.Millisecond, 400*time.Millisecond); err != nil {

@@ -62,7 +62,7 @@ func (sh *shell) hasBootedSinceNote() bool {
 	return sh.m.File(file) != "" && sh.m.File(file) != boot
 }
 
-func (sh *shell) opReboot(node.Op) error {
+func (sh *shell) opReboot(op.Op) error {
 	m := sh.m
 	if sh.hasBootedSinceNote() {
 		return sh.takeQuickStep()
@@ -82,7 +82,7 @@ func (sh *shell) opReboot(node.Op) error {
 	return cmp.Or(sh.goDownAfterUnlock(nil, 3*time.Second, 10*time.Second), node.ErrPending)
 }
 
-func (sh *shell) opPowerOff(o node.Op) error {
+func (sh *shell) opPowerOff(o op.Op) error {
 	if sh.hasBootedSinceNote() {
 		return sh.takeQuickStep()
 	}
@@ -225,7 +225,7 @@ func (sh *shell) awaitGuestShutdown() error {
 	return errors.New("cluster not ready - no quorum?")
 }
 
-func (sh *shell) opStopAllGuests(node.Op) error {
+func (sh *shell) opStopAllGuests(op.Op) error {
 	if err := sh.awaitGuestShutdown(); err != nil {
 		return err
 	}
@@ -235,7 +235,7 @@ func (sh *shell) opStopAllGuests(node.Op) error {
 	return nil
 }
 
-func (sh *shell) opStopFrozenGuests(node.Op) error {
+func (sh *shell) opStopFrozenGuests(op.Op) error {
 	if err := sh.awaitGuestShutdown(); err != nil || sh.w.ha == nil {
 		return err
 	}

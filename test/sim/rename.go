@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/hosts"
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/ssh"
 )
@@ -121,7 +120,7 @@ func (m *Machine) homeIn(other *Machine) string {
 	return m.nameIf(other.Shared("nodes/"+m.name+renamedSuffix+guestFile) != "")
 }
 
-func (sh *shell) opSetHostname(o node.Op) error {
+func (sh *shell) opSetHostname(o op.Op) error {
 	m := sh.m
 	if err := sh.takeQuickStep(); err != nil {
 		return err
@@ -137,14 +136,14 @@ func (sh *shell) opSetHostname(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opCheckHostname(o node.Op) error {
+func (sh *shell) opCheckHostname(o op.Op) error {
 	if sh.m.uname() != op.NodeNameOf(o) {
 		return errors.New("the node came back up with the host name " + sh.m.uname())
 	}
 	return nil
 }
 
-func (sh *shell) opEditCIB(o node.Op) error {
+func (sh *shell) opEditCIB(o op.Op) error {
 	script, err := sh.readBlob(o.Blob)
 	if err != nil || op.NodeNameOf(o) == "" {
 		return err
@@ -167,7 +166,7 @@ func (sh *shell) opEditCIB(o node.Op) error {
 	return sh.takeQuickStep()
 }
 
-func (sh *shell) opMoveNodeDirectory(o node.Op) error {
+func (sh *shell) opMoveNodeDirectory(o op.Op) error {
 	m, h := sh.m, sh.w.ha
 	from, to := op.NamesOf(o)
 	hasLock := func() bool {
@@ -195,7 +194,7 @@ func (sh *shell) opMoveNodeDirectory(o node.Op) error {
 }
 
 // opDropOldName removes HA's lock of the old name. A pve-ha-lrm that holds it cannot renew it before the watchdog resets its node.
-func (sh *shell) opDropOldName(o node.Op) error {
+func (sh *shell) opDropOldName(o op.Op) error {
 	from, to := op.NamesOf(o)
 	if err := sh.takeQuickStep(); err != nil || from == to && !sh.w.Broken[NoNameCheck] {
 		return err

@@ -55,7 +55,7 @@ func answerRenumberScripts(ctx context.Context, to *conn, c ssh.Command) ([]byte
 		list, err := json.Marshal(addresses)
 		var answer strings.Builder
 		for _, section := range [][2]string{
-			{"version", "ifupdown2:3.0.0"}, {"main", sh.m.File(network.InterfacesPath)},
+			{"version", "ifupdown2:3.0.0"}, {"main", sh.m.File(node.InterfacesPath)},
 			{"login", "10.0.0.99 1 " + to.address.String() + " 22"},
 			{"kernel", `[{"ifname":"eno1","addr_info":` + string(list) + `}]`}, {"cib", "<configuration/>"},
 			{"lines"}, {"monitors"}, {"listeners"}, {"groups"}, {"connections"}, {"mounts"}, {"routes"}, {"cluster.fw"}, {"host.fw"},
@@ -96,7 +96,7 @@ func (m *Machine) fileAddresses() []netip.Prefix {
 	if !m.followsFile {
 		return nil
 	}
-	text := m.File(network.InterfacesPath)
+	text := m.File(node.InterfacesPath)
 	if m.trial != nil {
 		text = m.trial.text
 	}
@@ -139,7 +139,7 @@ func (m *Machine) judgeAddresses() {
 }
 
 // returnAddresses is op_return for a trial that has changed only addresses.
-func (sh *shell) returnAddresses(o node.Op) (err error) {
+func (sh *shell) returnAddresses(o op.Op) (err error) {
 	sh.m.trial = nil
 	if sh.fileHash(o.Path) == o.Blob {
 		if _, missing := sh.readBlob(o.Base); missing == nil {
@@ -163,7 +163,7 @@ func (m *Machine) resolveOwnName() netip.Addr {
 	return netip.Addr{}
 }
 
-func (sh *shell) opSetPVEAddress(o node.Op) error {
+func (sh *shell) opSetPVEAddress(o op.Op) error {
 	m := sh.m
 	if m.pveAddress != op.PVEAddressOf(o) || !m.Active("pve-cluster") {
 		if m.Armed() {

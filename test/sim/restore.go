@@ -117,7 +117,7 @@ func (p *player) judgeRestore() {
 }
 
 // opLoadCIB is `op_loadcib`. The directory is a file here.
-func (sh *shell) opLoadCIB(o node.Op) error {
+func (sh *shell) opLoadCIB(o op.Op) error {
 	return runAll(
 		func() error { return sh.opStopUnit(op.StopUnit(pacemakerUnit)) },
 		func() error { return sh.installFile(o.Blob, o.Path+".tmp", "0600") },
@@ -128,7 +128,7 @@ func (sh *shell) opLoadCIB(o node.Op) error {
 }
 
 // opLoadPVE is `op_loadpve`. A fault may strike after each file.
-func (sh *shell) opLoadPVE(o node.Op) error {
+func (sh *shell) opLoadPVE(o op.Op) error {
 	blob, err := sh.readBlob(o.Blob)
 	if err == nil {
 		err = sh.opSwitchPmxcfs(op.SwitchPmxcfs(op.PmxcfsStopped))

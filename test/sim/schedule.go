@@ -485,7 +485,7 @@ func (p *player) spoilPlan(plan *node.Plan) {
 		}
 		for _, act := range append([]*node.Act{&s.Do}, actPointers(s.Undo)...) {
 			p.spoilForPacemaker(act)
-			act.Ops = lists.Filter(act.Ops, func(o node.Op) bool { return !p.Broken[leftOutBy[o.Kind]] })
+			act.Ops = lists.Filter(act.Ops, func(o op.Op) bool { return !p.Broken[leftOutBy[o.Kind]] })
 			if p.Broken[NoVerify] {
 				act.Postcondition = nil
 			}
@@ -493,7 +493,7 @@ func (p *player) spoilPlan(plan *node.Plan) {
 				act.Conf = ""
 			}
 			if p.Broken[NoRevive] && act != &s.Do {
-				act.Ops = slices.DeleteFunc(act.Ops, func(o node.Op) bool { return o.Kind == op.KindStartUnitIfItRan || o.Kind == op.KindStartUnit })
+				act.Ops = slices.DeleteFunc(act.Ops, func(o op.Op) bool { return o.Kind == op.KindStartUnitIfItRan || o.Kind == op.KindStartUnit })
 			}
 		}
 	}

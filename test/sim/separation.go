@@ -14,7 +14,7 @@ import (
 
 // opSetAsideNodes moves the directories of nodes out of /etc/pve, one file at a time. On a standalone machine, it first
 // makes HA ignore the guests. The edits of other files are not modelled: the tests of package op run the real script for those.
-func (sh *shell) opSetAsideNodes(o node.Op) error {
+func (sh *shell) opSetAsideNodes(o op.Op) error {
 	if err := sh.opAwaitWritable(o); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (sh *shell) opSetAsideNodes(o node.Op) error {
 }
 
 // opDisableSharedStorage knows only entries that are separated by empty lines.
-func (sh *shell) opDisableSharedStorage(o node.Op) error {
+func (sh *shell) opDisableSharedStorage(o op.Op) error {
 	if err := sh.awaitStandalone(o); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (sh *shell) opDisableSharedStorage(o node.Op) error {
 }
 
 // opReplacePVESecrets models only the secrets that have fixed names. The record of the departure has just the old CA.
-func (sh *shell) opReplacePVESecrets(o node.Op) error {
+func (sh *shell) opReplacePVESecrets(o op.Op) error {
 	if err := sh.awaitStandalone(o); err != nil {
 		return err
 	}
@@ -95,9 +95,9 @@ func (m *Machine) digestSettings() (digests string) {
 }
 
 // opSavePmxcfsDatabase does not model the copy, which only the admin reads.
-func (sh *shell) opSavePmxcfsDatabase(node.Op) error { return sh.takeQuickStep() }
+func (sh *shell) opSavePmxcfsDatabase(op.Op) error { return sh.takeQuickStep() }
 
-func (sh *shell) awaitStandalone(o node.Op) error {
+func (sh *shell) awaitStandalone(o op.Op) error {
 	if err := sh.opAwaitWritable(o); err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (sh *shell) awaitStandalone(o node.Op) error {
 
 var errInClusterAgain = errors.New("the node is in a cluster again")
 
-func (sh *shell) opDeletePacemakerSecrets(node.Op) error {
+func (sh *shell) opDeletePacemakerSecrets(op.Op) error {
 	if sh.m.File(node.ConfPath) != "" {
 		return errInClusterAgain
 	}

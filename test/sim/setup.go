@@ -22,7 +22,7 @@ func (p *player) setUp() error {
 	w.useMachines(sc.used)
 	if sc.Network {
 		for i, m := range w.all {
-			m.SetFile(network.InterfacesPath, string(networkOf(i+1).File.Bytes()))
+			m.SetFile(node.InterfacesPath, string(networkOf(i+1).File.Bytes()))
 			if sc.renumbers {
 				m.prepareRenumbering()
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 )
 
 const (
@@ -317,7 +318,7 @@ func (sh *shell) beginEntry(x node.Entry, blobs map[string][]byte, paths, units 
 		return err
 	}
 	if sh.m.Fail != nil {
-		if err := sh.m.Fail(node.Note{}, node.Op{}); err != nil {
+		if err := sh.m.Fail(node.Note{}, op.Op{}); err != nil {
 			return err
 		}
 	}
@@ -374,7 +375,7 @@ func (sh *shell) retireEntry(id string) error {
 }
 
 // runStep is `step`.
-func (sh *shell) runStep(id string, note node.Note, ops []node.Op) error {
+func (sh *shell) runStep(id string, note node.Note, ops []op.Op) error {
 	e := sh.m.findEntry(id)
 	if e == nil || e.torn {
 		if i := sh.m.disk.files[doneDir+"/"+id]; i != nil && len(i.entry.log.data) > 0 {

@@ -17,7 +17,7 @@ import (
 func (m *Machine) Database() map[string]string { return maps.Clone(m.pve.files) }
 
 // eachTransferItem calls do for the items of an Op, while /etc/pve can be written.
-func (sh *shell) eachTransferItem(o node.Op, do func(op.TransferItem) error) error {
+func (sh *shell) eachTransferItem(o op.Op, do func(op.TransferItem) error) error {
 	blob, err := sh.readBlob(o.Blob)
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (sh *shell) eachTransferItem(o node.Op, do func(op.TransferItem) error) err
 	return nil
 }
 
-func (sh *shell) opImportGuests(o node.Op) error {
+func (sh *shell) opImportGuests(o op.Op) error {
 	return sh.eachTransferItem(o, func(item op.TransferItem) error {
 		switch text := sh.m.Shared(item.File); item.Kind {
 		case op.GuestConfig, op.GuestFirewall, op.Credential, op.NodeFile:
@@ -63,7 +63,7 @@ func (sh *shell) opImportGuests(o node.Op) error {
 	})
 }
 
-func (sh *shell) opWithdrawGuests(o node.Op) error {
+func (sh *shell) opWithdrawGuests(o op.Op) error {
 	return sh.eachTransferItem(o, func(item op.TransferItem) error {
 		switch item.Kind {
 		case op.GuestConfig, op.GuestFirewall, op.Credential, op.NodeFile:
@@ -103,7 +103,7 @@ func (m *Machine) editList(item op.TransferItem, key string, edit func([]string)
 	m.SetShared(item.File, before+rest)
 }
 
-func (sh *shell) opCheckTransfer(o node.Op) error {
+func (sh *shell) opCheckTransfer(o op.Op) error {
 	if _, isReplaced := sh.m.pve.saved[sh.entry.id]; isReplaced {
 		return nil
 	}
@@ -119,12 +119,12 @@ func (sh *shell) opCheckTransfer(o node.Op) error {
 	})
 }
 
-func (sh *shell) opKeepOwnGuests(node.Op) error { return sh.takeQuickStep() }
+func (sh *shell) opKeepOwnGuests(op.Op) error { return sh.takeQuickStep() }
 
 // dissolvedFiles are what Dissolve has moved out of /etc/pve.
 type dissolvedFiles struct{ conf, resources string }
 
-func (sh *shell) opDissolve(o node.Op) error {
+func (sh *shell) opDissolve(o op.Op) error {
 	p := sh.m.pve
 	if op.NeedsStoppedCorosync(o) && sh.m.Active("corosync") {
 		return errCorosyncStarted
@@ -138,7 +138,7 @@ func (sh *shell) opDissolve(o node.Op) error {
 	return sh.editOwnDatabase(dissolvedFiles{})
 }
 
-func (sh *shell) opRefound(o node.Op) error {
+func (sh *shell) opRefound(o op.Op) error {
 	files, hasBegun := sh.m.pve.dissolved[sh.entry.id]
 	if !hasBegun {
 		return nil

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/plantest"
@@ -26,7 +25,7 @@ func (m *Machine) readTruth() truth {
 	if !m.up {
 		return t
 	}
-	for _, path := range []string{node.ConfPath, node.KeyPath, network.InterfacesPath} {
+	for _, path := range []string{node.ConfPath, node.KeyPath, node.InterfacesPath} {
 		text := withoutEdits(m.File(path))
 		if path == node.ConfPath {
 			text = withoutVersion(text)
@@ -127,7 +126,7 @@ func (p *player) judgeUndone(a *Admin, planner, commitPoint string) {
 		}
 		holds := slices.Concat(m.readTruth().sentences(false, stays), a.saw[m.name].sentences(false, stays))
 		for _, sentence := range was.sentences(commitPoint != "", counts) {
-			mayBeOfRival := len(p.after) > 1 && strings.HasPrefix(sentence, network.InterfacesPath) // judgeNetworks checks that file
+			mayBeOfRival := len(p.after) > 1 && strings.HasPrefix(sentence, node.InterfacesPath) // judgeNetworks checks that file
 			if !slices.Contains(holds, sentence) && !mayBeOfRival {
 				p.Trouble(fmt.Sprintf("it says undone, but on %s this no longer holds: %s", m.name, sentence))
 				break

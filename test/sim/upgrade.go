@@ -7,7 +7,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/upgrade"
-	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/ssh"
 )
@@ -51,7 +50,7 @@ func answerUpgradeScripts(_ context.Context, to *conn, c ssh.Command) ([]byte, e
 }
 
 // opInstallUpdates takes a while. The package would restart corosync.
-func (sh *shell) opInstallUpdates(o node.Op) error {
+func (sh *shell) opInstallUpdates(o op.Op) error {
 	if op.UpdateOf(o).HoldsServices && sh.m.corosync != nil {
 		sh.w.reportTrouble("packages are installed on %s while corosync runs", sh.m.name)
 	}
@@ -70,13 +69,13 @@ func (sh *shell) opInstallUpdates(o node.Op) error {
 	return nil
 }
 
-func (sh *shell) opNoteResourceUnits(node.Op) error {
+func (sh *shell) opNoteResourceUnits(op.Op) error {
 	sh.m.inventoryFor = sh.entry.id
 	return sh.takeQuickStep()
 }
 
 // opStopStrayResources finds no resource, and ends the block of their units.
-func (sh *shell) opStopStrayResources(node.Op) error {
+func (sh *shell) opStopStrayResources(op.Op) error {
 	if err := sh.takeQuickStep(); err != nil {
 		return err
 	}

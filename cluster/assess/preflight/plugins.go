@@ -72,7 +72,7 @@ func CheckPlugins(p *node.Plan, v *view.View, newcomers []*node.Facts) problem.P
 
 // startsCorosync reports whether a plan starts or restarts corosync on a node.
 func startsCorosync(p *node.Plan, n view.Node) bool {
-	starts := func(o node.Op) bool {
+	starts := func(o op.Op) bool {
 		return o.Unit == "corosync" && (o.Kind == op.KindStartUnit || o.Kind == op.KindRestartUnit)
 	}
 	return slices.ContainsFunc(p.Steps, func(s node.Step) bool {

@@ -59,8 +59,8 @@ func checkPmxcfsRestart(ctx context.Context, p *node.Plan, n node.Node, f *node.
 }
 
 // pmxcfsStops returns the Ops of a plan that stop pmxcfs on a node.
-func pmxcfsStops(p *node.Plan, name string) []node.Op {
-	var stops []node.Op
+func pmxcfsStops(p *node.Plan, name string) []op.Op {
+	var stops []op.Op
 	for _, s := range p.Steps {
 		if !slices.Contains(s.Do.Nodes, name) {
 			continue
@@ -85,7 +85,7 @@ func readPmxcfsObstacles(ctx context.Context, n node.Node) (string, error) {
 }
 
 // endsWith reports whether the plan with this stop is the cure: a reboot, or a rename that completes /etc/hosts.
-func (o pmxcfsObstacle) endsWith(stop node.Op, f *node.Facts) bool {
+func (o pmxcfsObstacle) endsWith(stop op.Op, f *node.Facts) bool {
 	if op.Means(op.Reboots, stop) {
 		return o == missingFUSE || o == readOnlyDatabase
 	}

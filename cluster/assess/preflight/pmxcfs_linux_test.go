@@ -38,7 +38,7 @@ func TestPmxcfsIsStoppedOnlyIfItCanStartAgain(t *testing.T) {
 	leave := op.SwitchPmxcfs(op.PmxcfsAlone)
 	for _, tt := range []struct {
 		name, tool, code string
-		op               node.Op
+		op               op.Op
 		isRefused        bool
 	}{
 		{"a sound node", "ldd", ":", leave, false},

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
 )
 
@@ -40,13 +41,13 @@ func TestARollbackGivesNoSecondPartitionQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.WithPVE(t, 2, 2)
 		w.Trouble = nil
-		w.Machine("n1").Fail = func(n node.Note, _ node.Op) error {
+		w.Machine("n1").Fail = func(n node.Note, _ op.Op) error {
 			if n == (node.Note{Phase: node.Undoing, Step: "swap-2/0"}) { // the rollback reads the nodes again after this act
 				w.Machine("n2").Side(1)
 			}
 			return nil
 		}
-		w.Machine("n2").Fail = func(n node.Note, _ node.Op) error {
+		w.Machine("n2").Fail = func(n node.Note, _ op.Op) error {
 			if n.Phase == node.Doing && strings.HasPrefix(n.Step, "stop") {
 				return errors.New("it broke")
 			}
@@ -63,7 +64,7 @@ func TestARollbackEndsTheSplitBrainThatItsCommandHasAllowed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := clustertest.WithPVE(t, 2, 2)
 			w.Trouble = nil
-			w.Machine("n2").Fail = func(n node.Note, _ node.Op) error {
+			w.Machine("n2").Fail = func(n node.Note, _ op.Op) error {
 				if n == (node.Note{Phase: node.Doing, Step: step}) {
 					w.Machine("n2").Side(1)
 				}

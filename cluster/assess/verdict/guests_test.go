@@ -34,7 +34,7 @@ func newGuestSite(t *testing.T, id, line string, isHA bool) *site {
 	return s
 }
 
-func stepWith(p *node.Plan, kind node.OpKind) int {
+func stepWith(p *node.Plan, kind op.Kind) int {
 	return slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(kind) })
 }
 
@@ -113,7 +113,7 @@ func TestAVMDoesNotReturnToAProcessorThatHasLostAFlag(t *testing.T) {
 				}
 			}
 			var moves []op.Move
-			s.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+			s.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 				if o.Kind != op.KindMigrateGuests {
 					return nil
 				}
@@ -164,7 +164,7 @@ func TestAMachineGoesDownOnlyAfterItsTasks(t *testing.T) {
 	s.sections["n2"]["tasks"] = "vzdump - -\nqmigrate 100 n3"
 	mentions(t, "the backup", s.okToStop(t, "n2"), "task vzdump is still running")
 	mentions(t, "the migration", s.okToStop(t, "n3"), "task qmigrate 100 is still running")
-	for command, last := range map[string]node.OpKind{"stop --poweroff": op.KindPowerOff, "reboot": op.KindReboot} {
+	for command, last := range map[string]op.Kind{"stop --poweroff": op.KindPowerOff, "reboot": op.KindReboot} {
 		p, err := s.plan(t, command, "n2", asUsual)
 		if err != nil {
 			t.Fatalf("%s: %v", command, err)

@@ -59,7 +59,7 @@ func (d *failingDrain) moveGuest() {
 // run calls beforeFailure while the drain waits for the guests to leave.
 func (d *failingDrain) run(t *testing.T, beforeFailure func()) error {
 	t.Helper()
-	d.Machine("n2").Fail = func(note node.Note, o node.Op) error {
+	d.Machine("n2").Fail = func(note node.Note, o op.Op) error {
 		switch {
 		case o.Kind == op.KindDrain:
 			d.setHA("maintenance", runsAtHome)

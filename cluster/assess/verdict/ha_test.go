@@ -73,7 +73,7 @@ func TestADrainLooksAtReplicasAgainAfterItsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newReplicatedSite(t)
 		s.share("replication.cfg", "")
-		s.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+		s.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 			switch o.Kind {
 			case op.KindMarkDrained:
 				s.share("replication.cfg", "local: 100-0\n\ttarget n3\n")

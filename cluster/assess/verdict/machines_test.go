@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/test/clustertest"
 )
@@ -54,7 +55,7 @@ func TestAResumedRunAsksCephAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		s.cephRefusal = map[string]string{"n1": ""}
-		s.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+		s.Machine("n1").Fail = func(note node.Note, _ op.Op) error {
 			if note.Step == "stop-1" {
 				return errors.New("systemd does not answer")
 			}
@@ -73,7 +74,7 @@ func TestAResumedRebootLetsAnotherNodeAskCephAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		s.cephRefusal, s.cephKeyless = map[string]string{"n1": "", "n2": ""}, "n1"
-		s.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+		s.Machine("n1").Fail = func(note node.Note, _ op.Op) error {
 			if note.Step == "reboot-1" {
 				return errors.New("it is no longer drained")
 			}

@@ -11,13 +11,14 @@ import (
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/upgrade"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 )
 
 // atStep makes something happen when a node carries out a step.
 func (s *site) atStep(name, step string, happen func()) {
-	s.Machine(name).Fail = func(note node.Note, _ node.Op) error {
+	s.Machine(name).Fail = func(note node.Note, _ op.Op) error {
 		if note == (node.Note{Phase: node.Doing, Step: step}) {
 			happen()
 		}
@@ -71,7 +72,7 @@ func TestAHarmThatAppearsAfterTheConsentPausesTheRunUntilItIsAccepted(t *testing
 func TestAResumedRunAsksAgainInTheMiddleOfATurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 3).withPacemaker(t, resource{id: "db"})
-		s.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+		s.Machine("n1").Fail = func(note node.Note, _ op.Op) error {
 			if note.Step == "unpace-1" {
 				return errors.New("systemd does not answer")
 			}

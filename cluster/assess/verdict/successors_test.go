@@ -94,14 +94,14 @@ func TestARollbackWaitsForASuccessorToo(t *testing.T) {
 				db.scores["n1"] = map[bool]string{true: "-1000", false: "1"}[time.Now().Before(caughtUpAt)]
 			}
 		}
-		s.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+		s.Machine("n1").Fail = func(note node.Note, _ op.Op) error {
 			if note == (node.Note{Phase: node.Doing, Step: "pace-2"}) {
 				caughtUpAt = time.Now().Add(3 * time.Minute)
 				return errors.New("systemd does not answer")
 			}
 			return nil
 		}
-		s.Machine("n2").Fail = func(note node.Note, o node.Op) error {
+		s.Machine("n2").Fail = func(note node.Note, o op.Op) error {
 			if note.Phase == node.Undoing && o == op.StopUnit("pacemaker") && time.Now().Before(caughtUpAt) {
 				t.Error("the new primary is stopped while the old one is behind")
 			}

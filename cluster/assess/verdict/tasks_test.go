@@ -114,7 +114,7 @@ func TestARollbackWaitsOnlyForTheMigrationsOfNodesThatItRestarts(t *testing.T) {
 			t.Fatal(err)
 		}
 		var awaited []string
-		s.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+		s.Machine("n1").Fail = func(n node.Note, o op.Op) error {
 			if n.Step == "late-tasks-2" {
 				return errors.New("it broke")
 			}

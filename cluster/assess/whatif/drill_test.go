@@ -128,13 +128,13 @@ func TestResumingADrillBlocksNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	clustertest.KillAtStep(t, s.World, p, "n1", "block")
-	var sent []node.OpKind
-	s.Machine("n1").Fail = func(_ node.Note, o node.Op) error {
+	var sent []op.Kind
+	s.Machine("n1").Fail = func(_ node.Note, o op.Op) error {
 		sent = append(sent, o.Kind)
 		return nil
 	}
 	task, err := s.client().Resume(t.Context(), seeds, "")
-	if err != nil || len(s.Open()) > 0 || !slices.Equal(sent, []node.OpKind{op.KindUnblockTraffic}) {
+	if err != nil || len(s.Open()) > 0 || !slices.Equal(sent, []op.Kind{op.KindUnblockTraffic}) {
 		t.Fatalf("%v; n1 got %v; open on %v", err, sent, s.Open())
 	}
 	mentions(t, task.Plan.Steps[0].What, "end the drill")

@@ -127,7 +127,7 @@ func TestApplyStopsIfAPlanIsNotTheOneShown(t *testing.T) {
 func TestASecondApplyContinuesAfterTheFailedPlan(t *testing.T) {
 	const file = "cluster: prod\nnodes: {n4: }\nconf: {totem.join: 60}"
 	w := clustertest.Running(t, 3, 4, nil)
-	w.Machine("n2").Fail = func(n node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(n node.Note, o op.Op) error {
 		if n.Phase == node.Doing && o.Kind == op.KindSwapFile && strings.Contains(w.Machine("n2").File(node.ConfPath+".new"), "join") {
 			return errors.New("it broke")
 		}

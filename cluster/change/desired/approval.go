@@ -34,7 +34,7 @@ func OutlineOf(p *node.Plan, v *view.View) Outline {
 		return o
 	}
 	o.before = v.Conf
-	stopsCorosync := func(do node.Op) bool { return do.Kind == op.KindStopUnit && do.Unit == "corosync" }
+	stopsCorosync := func(do op.Op) bool { return do.Kind == op.KindStopUnit && do.Unit == "corosync" }
 	for _, m := range v.RunningMembers(nil) {
 		isStopped := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
 			return slices.Contains(s.Do.Nodes, m.Name) && slices.ContainsFunc(s.Do.OpsFor(m.Name), stopsCorosync)

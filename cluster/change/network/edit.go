@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -173,7 +174,7 @@ func (c *nodeChange) portEdits(s Change, file *reading) ([]ifupdown.Edit, error)
 	}
 	bridge := file.Interface(s.Under)
 	if bridge == nil || bridge.Kind != ifupdown.Bridge {
-		return nil, fmt.Errorf("bridge %s is not defined in %s", s.Under, InterfacesPath)
+		return nil, fmt.Errorf("bridge %s is not defined in %s", s.Under, node.InterfacesPath)
 	}
 	return append(edits, ifupdown.Edit{
 		Name: s.Under, Family: familyOf(bridge), Set: []ifupdown.Option{{Name: "bridge-ports", Value: s.Name}},
@@ -188,7 +189,7 @@ var setsRoute = regexp.MustCompile(`\b(route|ip (-[46] )?(r|ro)) (a|add|replace)
 func (c *nodeChange) checkTakeable(name string, taken *ifupdown.Interface) error {
 	switch {
 	case taken == nil || len(taken.Addresses) == 0:
-		return fmt.Errorf("%s has no static address in %s", name, InterfacesPath)
+		return fmt.Errorf("%s has no static address in %s", name, node.InterfacesPath)
 	case len(taken.Addresses) > 2 || len(ofFamily(taken.Addresses, taken.Addresses[0].Addr())) > 1 || len(taken.Methods) != len(taken.Addresses):
 		return c.refuseEdit("cannot move the address of %s: the interface has a dynamic address, or multiple addresses of the same family",
 			name)
@@ -235,7 +236,7 @@ func (c *nodeChange) beginEdit(s Change, old *ifupdown.Interface) (ifupdown.Edit
 		return ifupdown.Edit{Name: s.Name, Auto: ifupdown.AutoBoot}, kind, c.checkFree(s.Name, kind, old)
 	}
 	if old == nil {
-		return ifupdown.Edit{}, "", fmt.Errorf("%s is not defined in %s", s.Name, InterfacesPath)
+		return ifupdown.Edit{}, "", fmt.Errorf("%s is not defined in %s", s.Name, node.InterfacesPath)
 	}
 	var ps problem.Problems
 	s.checkKind(&ps, old.Kind)

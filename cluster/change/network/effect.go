@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/assess/netcheck"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -55,7 +56,7 @@ func (c *nodeChange) makeFile(change func(*nodeChange) error) error {
 		return err
 	}
 	if c.File == nil {
-		return c.refuse(howto.Step("Create the file and add the node's current network configuration"), "%s does not exist", InterfacesPath)
+		return c.refuse(howto.Step("Create the file and add the node's current network configuration"), "%s does not exist", node.InterfacesPath)
 	}
 	if c.file == nil {
 		c.file = c.File.Clone()

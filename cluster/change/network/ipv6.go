@@ -16,9 +16,6 @@ import (
 	"clusterctl/internal/text"
 )
 
-// IPv6Path is the file that turns IPv6 off when a node starts.
-const IPv6Path = node.IPv6Path
-
 // IPv6State says whether a node has IPv6, and what uses it.
 type IPv6State struct {
 	IsMissing bool // the kernel has none, or was started with ipv6.disable=1
@@ -31,7 +28,7 @@ type IPv6State struct {
 // parseIPv6 reads a part of the output of script/network.sh.
 func parseIPv6(r, sockets *node.Reader) IPv6State {
 	setting := strings.TrimSpace(r.Optional("ipv6off", "read disable_ipv6", 1)) // a kernel without IPv6 has no such file
-	s := IPv6State{IsMissing: setting == "", IsOff: setting != "0", HasFile: r.Has("ipv6file"), File: r.Optional("ipv6file", "read "+IPv6Path)}
+	s := IPv6State{IsMissing: setting == "", IsOff: setting != "0", HasFile: r.Has("ipv6file"), File: r.Optional("ipv6file", "read "+node.IPv6Path)}
 	if s.IsMissing {
 		return s
 	}
@@ -79,7 +76,7 @@ func PlanIPv6(s IPv6Change, v *view.View, networks []Host) (*node.Plan, error) {
 			base = node.Hash(old)
 		}
 		if text != c.IPv6.File {
-			trials = append(trials, newTrial(p, c.Node, IPv6Path, base, old, []byte(text), s.Confirm))
+			trials = append(trials, newTrial(p, c.Node, node.IPv6Path, base, old, []byte(text), s.Confirm))
 		}
 	}
 	if err := ps.Err(); err != nil {
@@ -116,8 +113,8 @@ func (c *nodeChange) editIPv6(off bool) (string, error) {
 		return now.File, nil
 	case text == now.File && now.IsOff != off:
 		remedy := howto.Step("Find out what is overriding the disable_ipv6 setting, then reapply the file on the node",
-			howto.Shell("sysctl -p "+IPv6Path))
-		return "", c.refuse(remedy, "%s already contains this setting, but it has been overridden at runtime", IPv6Path)
+			howto.Shell("sysctl -p "+node.IPv6Path))
+		return "", c.refuse(remedy, "%s already contains this setting, but it has been overridden at runtime", node.IPv6Path)
 	case off && text != now.File:
 		return text, c.checkIPv6Unused()
 	}
@@ -137,7 +134,7 @@ func (c *nodeChange) checkIPv6NotConfigured(ps *problem.Problems, force bool) {
 	for _, i := range c.survey.WithSources.Interfaces() {
 		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
 			ps.Report(force, problem.New(problem.Error, problem.CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name,
-				InterfacesPath))
+				node.InterfacesPath))
 		}
 	}
 }

@@ -21,12 +21,8 @@ import (
 
 var readScript = script.Named("network")
 
-// InterfacesPath is the file that configures the interfaces of a node. Proxmox VE's GUI
-// writes its changes to PendingPath, and the next boot activates them.
-const (
-	InterfacesPath = node.InterfacesPath
-	PendingPath    = InterfacesPath + ".new"
-)
+// PendingPath is where Proxmox VE's GUI writes its changes to the interfaces. The next boot activates them.
+const PendingPath = node.InterfacesPath + ".new"
 
 // Host is how the interfaces of a node are configured, and how they are now.
 type Host struct {
@@ -212,9 +208,9 @@ func (n *Host) CheckSupported() error {
 	case n.Err != nil:
 		return n.Err
 	case n.Manager != "":
-		return fmt.Errorf("the network is managed by %s, but clusterctl only supports %s", n.Manager, InterfacesPath)
+		return fmt.Errorf("the network is managed by %s, but clusterctl only supports %s", n.Manager, node.InterfacesPath)
 	case len(n.Programs) == 0:
-		return fmt.Errorf("clusterctl requires ifupdown2 or ifupdown to apply %s, but neither is installed", InterfacesPath)
+		return fmt.Errorf("clusterctl requires ifupdown2 or ifupdown to apply %s, but neither is installed", node.InterfacesPath)
 	}
 	return nil
 }

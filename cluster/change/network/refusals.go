@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/format/ifupdown"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -84,7 +85,7 @@ func (c *nodeChange) checkNotSourced(names []string) error {
 	main := c.File.Read(ifupdown.Ifupdown2)
 	for _, name := range names {
 		if all, own := c.survey.WithSources.Interface(name), main.Interface(name); all != nil && (own == nil || len(all.Methods) > len(own.Methods)) {
-			return c.refuse(howto.Step("Move the interface's configuration into "+InterfacesPath+" first"),
+			return c.refuse(howto.Step("Move the interface's configuration into "+node.InterfacesPath+" first"),
 				"cannot edit %s because it is configured in a sourced file", name)
 		}
 	}
@@ -136,7 +137,7 @@ func (c *nodeChange) checkRunsAsWritten() error {
 		}
 		if difference := c.findDrift(i); difference != "" {
 			return c.refuse(howto.Step("Update the file to match the running configuration first, because a rollback reapplies that file"),
-				"the current state of %s does not match %s: %s", i.Name, InterfacesPath, difference)
+				"the current state of %s does not match %s: %s", i.Name, node.InterfacesPath, difference)
 		}
 	}
 	return nil

@@ -126,7 +126,7 @@ func entryOf(l search.Line) string {
 
 // dependentOf returns what depends on a line, or "" if that is not known.
 func dependentOf(l search.Line) string {
-	if networkFile.MatchString(l.Path) || strings.HasPrefix(l.Path, InterfacesPath) && networkHook.MatchString(l.Text) {
+	if networkFile.MatchString(l.Path) || strings.HasPrefix(l.Path, node.InterfacesPath) && networkHook.MatchString(l.Text) {
 		return string(search.ForBoot)
 	}
 	return search.File{l}.Dependent()

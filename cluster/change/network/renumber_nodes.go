@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/advice"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -267,13 +268,13 @@ func (n *renumberedNode) findStanza(m addressMove) (string, error) {
 	i := file.Interface(n.nameInFile(file, m.device))
 	switch {
 	case i == nil || !slices.Contains(i.Addresses, m.old) || ifupdown.CheckName(m.device) != nil:
-		return "", fmt.Errorf("the address %s is not configured for %s in %s", m.old, m.device, InterfacesPath)
+		return "", fmt.Errorf("the address %s is not configured for %s in %s", m.old, m.device, node.InterfacesPath)
 	case len(ofFamily(i.Addresses, m.old.Addr())) > 1:
-		return "", fmt.Errorf("%s has multiple addresses in %s", i.Name, InterfacesPath)
+		return "", fmt.Errorf("%s has multiple addresses in %s", i.Name, node.InterfacesPath)
 	case i.Value("pointopoint") != "" || i.Value("vrf") != "":
 		return "", fmt.Errorf("%s is a point-to-point interface or belongs to a VRF", i.Name)
 	case gatewayFor(i, m.old) != m.gateway && (m.newGateway != m.gateway || gatewayFor(i, m.old).IsValid()):
-		return "", fmt.Errorf("the current default route on %s does not match %s", i.Name, InterfacesPath)
+		return "", fmt.Errorf("the current default route on %s does not match %s", i.Name, node.InterfacesPath)
 	}
 	return i.Name, n.checkNotSourced([]string{i.Name})
 }

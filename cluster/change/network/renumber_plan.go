@@ -131,7 +131,7 @@ func (r *renumbering) planAdding() (steps []node.Step) {
 		var turn []node.Step
 		switch {
 		case n.byHand == nil:
-			p.Diff += corosyncconf.UnifiedDiff(n.Node+":"+InterfacesPath, n.Node+":"+InterfacesPath, n.File.Bytes(), n.file.Bytes())
+			p.Diff += corosyncconf.UnifiedDiff(n.Node+":"+node.InterfacesPath, n.Node+":"+node.InterfacesPath, n.File.Bytes(), n.file.Bytes())
 			var added, gateways []op.AddressChange
 			var texts []string
 			for _, m := range n.moves {
@@ -174,7 +174,7 @@ func (r *renumbering) planRemoving() (steps []node.Step) {
 		try, keep := trialSteps(r.v, len(r.nodes)+i+1, []op.Trial{t}, r.confirm)
 		if unit := "corosync-qdevice"; n.view.Facts.Units[unit].Running() {
 			// Its connection to the arbiter would hang, and the arbiter refuses a second one until that has timed out.
-			try.Do.Ops = []node.Op{op.StopUnit(unit), t.Try(), op.StartUnit(unit)}
+			try.Do.Ops = []op.Op{op.StopUnit(unit), t.Try(), op.StartUnit(unit)}
 			try.Undo[0].Ops = append(try.Undo[0].Ops, op.StartUnitIfItRan(unit))
 			r.checkDeviceRestart(n)
 		}
@@ -196,7 +196,7 @@ func (r *renumbering) checkDeviceRestart(n *renumberedNode) {
 // The node must then have its new addresses and its gateways, and what checks lists.
 func (r *renumbering) newAddressTrial(n *renumberedNode, from, to []byte, changes []op.AddressChange, checks []op.Condition) op.Trial {
 	diff := r.plan.Diff // the admin is not shown the file in between
-	t := newTrial(r.plan, n.Node, InterfacesPath, node.Hash(from), from, to, r.confirm)
+	t := newTrial(r.plan, n.Node, node.InterfacesPath, node.Hash(from), from, to, r.confirm)
 	r.plan.Diff = diff
 	t.Changes = changes
 	for _, m := range n.moves {

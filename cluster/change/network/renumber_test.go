@@ -153,7 +153,7 @@ func TestAClusterMovesToAnotherNetwork(t *testing.T) {
 	}, phasesOf(p)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	files := filesOf(p, "n2", network.InterfacesPath)
+	files := filesOf(p, "n2", node.InterfacesPath)
 	if want := "auto eno1\niface eno1 inet static\n\taddress 10.7.0.2/24\n\tgateway 10.7.0.254\n"; len(files) != 2 || files[1] != want {
 		t.Fatalf("n2 gets %q, want %q last", files, want)
 	}
@@ -195,7 +195,7 @@ func TestSeveralLinksMoveInOnePlan(t *testing.T) {
 
 func TestTheHostPartStaysInALargerNetwork(t *testing.T) {
 	p := renumberCase{moves: "10.0.0.0/24=172.16.0.0/12", gateway: "172.16.0.254"}.mustPlan(t)
-	if got := filesOf(p, "n3", network.InterfacesPath)[1]; !strings.Contains(got, "address 172.16.0.3/12\n") {
+	if got := filesOf(p, "n3", node.InterfacesPath)[1]; !strings.Contains(got, "address 172.16.0.3/12\n") {
 		t.Error(got)
 	}
 }

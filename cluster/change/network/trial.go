@@ -38,7 +38,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 			earlier = append(earlier, c)
 			c.warnOfPendingFile(ps)
 		}
-		var checks []node.Op
+		var checks []op.Op
 		if len(group[0].touched) > 0 && slices.Contains(atRisk, group[0].Node) {
 			checks = ha.WatchdogCheckOps(v)
 		}
@@ -188,9 +188,9 @@ func newTrial(p *node.Plan, nodeName, path, base string, old, text []byte, confi
 }
 
 // trialSteps returns the two steps of nodes that try their networks at the same time. checks come before the trial.
-func trialSteps(v *view.View, number int, trials []op.Trial, confirm time.Duration, checks ...node.Op) (tryStep, keepStep node.Step) {
+func trialSteps(v *view.View, number int, trials []op.Trial, confirm time.Duration, checks ...op.Op) (tryStep, keepStep node.Step) {
 	var nodes []string
-	var try, keep, back []node.Op
+	var try, keep, back []op.Op
 	for _, t := range trials {
 		nodes = append(nodes, t.Node)
 		try, keep, back = append(try, t.Try()), append(keep, t.Keep()), append(back, t.Revert())
@@ -214,7 +214,7 @@ func trialSteps(v *view.View, number int, trials []op.Trial, confirm time.Durati
 // planTrial adds the node's new interfaces file to the plan. earlier are the nodes that have their
 // new networks when this one keeps its own.
 func (c *nodeChange) planTrial(p *node.Plan, confirm time.Duration, earlier []*nodeChange) op.Trial {
-	t := newTrial(p, c.Node, InterfacesPath, node.Hash(c.File.Bytes()), c.File.Bytes(), c.file.Bytes(), confirm)
+	t := newTrial(p, c.Node, node.InterfacesPath, node.Hash(c.File.Bytes()), c.File.Bytes(), c.file.Bytes(), confirm)
 	// An alias is only another address of its NIC, and an alternative name may be too long for a plan.
 	hasOddName := slices.ContainsFunc(c.changed, func(name string) bool { return ifupdown.CheckName(name) != nil })
 	switch {

@@ -45,13 +45,13 @@ func (b builder) markDrained() []node.Step {
 // drainManager returns the steps that begin standby or maintenance mode, and wait for its effect.
 func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
 	var mode, phase, waiting string
-	var wait []node.Op
+	var wait []op.Op
 	switch {
 	case b.usesHA(n): // without quorum, as after a boot, HA is at rest although its guests have not left
-		mode, wait = "put %s in maintenance mode", []node.Op{op.AwaitWritable(), op.AwaitHASettled()}
+		mode, wait = "put %s in maintenance mode", []op.Op{op.AwaitWritable(), op.AwaitHASettled()}
 		phase, waiting = "put %s in maintenance mode and migrate its HA guests", "wait for HA guests to move off %s"
 	case pacemaker.Runs(n.Facts):
-		mode, wait = "put %s in standby", []node.Op{pacemaker.IdleOp(b.v, b.Nodes), op.CheckNoResources()}
+		mode, wait = "put %s in standby", []op.Op{pacemaker.IdleOp(b.v, b.Nodes), op.CheckNoResources()}
 		phase, waiting = "put %s in standby and move its resources to other nodes", "wait for resources to move off %s"
 		if b.Updates {
 			wait = append(wait, op.NoteResourceUnits())
@@ -71,8 +71,8 @@ func (b builder) drainManager(n *view.Node) (begin, moved []node.Step) {
 
 // memberAct is a part of a drain's undo that needs quorum. A node that has missed the rollback of its votes is no member
 // by then, so the undo continues, and start ends the drain.
-func (b builder) memberAct(o node.Op) node.Act {
-	return node.Act{Nodes: b.Nodes, Ops: []node.Op{o}, Soft: b.GivesUpVotes()}
+func (b builder) memberAct(o op.Op) node.Act {
+	return node.Act{Nodes: b.Nodes, Ops: []op.Op{o}, Soft: b.GivesUpVotes()}
 }
 
 // reviveAct begins the undo of a drain on Proxmox VE, which needs corosync. No other step of the plan would start it.
@@ -115,12 +115,12 @@ func (b builder) stopHAAgain() []node.Step {
 	return []node.Step{step}
 }
 
-func (b builder) stopMasterOps() []node.Op {
+func (b builder) stopMasterOps() []op.Op {
 	runsMaster := func(n *view.Node) bool { return n.Facts.Units[ha.CrmUnit].Running() }
 	if !b.Updates || len(b.nodesWhere(runsMaster)) == 0 {
 		return nil
 	}
-	return []node.Op{op.StopHAService(ha.CrmUnit)}
+	return []op.Op{op.StopHAService(ha.CrmUnit)}
 }
 
 // pacemakerNodes returns the nodes on which Pacemaker stops. In maintenance mode it fences nobody, so it may be disconnected.
@@ -159,7 +159,7 @@ func (b builder) stopPacemaker() []node.Step {
 	return slices.Concat(steps[:len(steps)-1], view.InPhase(last.What, append([]node.Step{*last}, moved...)...))
 }
 
-func (b builder) stopPacemakerOn(nodes []string, id string, stopOp node.Op) []node.Step {
+func (b builder) stopPacemakerOn(nodes []string, id string, stopOp op.Op) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
@@ -223,8 +223,8 @@ func (b builder) stopCorosync() []node.Step {
 
 // stopCorosyncOps check first that nothing would reset the node. Where the plan may be resumed after a reboot, they
 // also stop once more what has to stop before corosync.
-func (b builder) stopCorosyncOps() []node.Op {
-	forGood := []node.Op{op.StopAndDisable("corosync", companion.Units(b.v))}
+func (b builder) stopCorosyncOps() []op.Op {
+	forGood := []op.Op{op.StopAndDisable("corosync", companion.Units(b.v))}
 	switch {
 	case b.Purpose == risk.Park:
 		return b.parkOps()
@@ -233,7 +233,7 @@ func (b builder) stopCorosyncOps() []node.Op {
 	case b.Purpose == risk.Leave:
 		return slices.Concat(ha.VacancyCheckOps(b.v, b.Nodes), ha.ReleaseWatchdogOps(b.v), companion.OnUnits(b.v, op.StopUnit), forGood)
 	case b.pauses() && len(b.pacemakerNodes()) > 0:
-		return []node.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
+		return []op.Op{op.StopUnit(pacemaker.Unit), op.StopUnit("corosync")}
 	case b.IsTurn && len(ha.NodesThatMayArm(b.v, b.Nodes)) > 0: // the node may also reboot after stopHAAgain; the others keep quorum
 		return append(ha.ReleaseWatchdogOps(b.v), op.StopUnit("corosync"))
 	}
@@ -243,7 +243,7 @@ func (b builder) stopCorosyncOps() []node.Op {
 // reviveCorosyncActs undo stopCorosync. They start the quorum device too, and leave Pacemaker to the undo of its own step.
 func (b builder) reviveCorosyncActs() []node.Act {
 	// In a turn, a corosync that does not start is only a warning: nothing else has to be undone.
-	revive := node.Act{Nodes: lists.Without(b.Nodes, b.outdated()), Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Postcondition: b.Undone, Soft: b.IsTurn}
+	revive := node.Act{Nodes: lists.Without(b.Nodes, b.outdated()), Ops: []op.Op{op.StartUnitIfItRan("corosync")}, Postcondition: b.Undone, Soft: b.IsTurn}
 	if !b.GivesUpVotes() {
 		return append([]node.Act{revive}, b.AfterUndo...)
 	}
@@ -321,7 +321,7 @@ func GuestSteps(v *view.View, r Request) []node.Step {
 
 // MachineStep returns the step that reboots the machines of a request or switches them off, with the last of ops.
 // It follows Steps.Down.
-func MachineStep(v *view.View, r Request, format string, ops ...node.Op) node.Step {
+func MachineStep(v *view.View, r Request, format string, ops ...op.Op) node.Step {
 	b := builder{v: v, Request: r}
 	step := b.step(string(ops[len(ops)-1].Kind), node.ClassStop, format, ops...)
 	if b.pauses() || b.keepsCorosync() {
@@ -333,7 +333,7 @@ func MachineStep(v *view.View, r Request, format string, ops ...node.Op) node.St
 // StopAgainActs returns the acts with which a rollback stops a whole cluster that the plan has started, and then carries out ops.
 // HA and Pacemaker stop on all nodes before corosync does on any: they cannot stop without quorum. The last act
 // stops HA once more, in case a node reboots in between.
-func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
+func StopAgainActs(v *view.View, nodes []string, ops ...op.Op) []node.Act {
 	first := ha.StopAgainOps(v, nodes)
 	last := node.ActOn(nodes, slices.Concat(first, ha.WatchdogCheckOps(v), ops)...)
 	if len(pacemaker.RunningOn(v, nodes)) > 0 {
@@ -346,6 +346,6 @@ func StopAgainActs(v *view.View, nodes []string, ops ...node.Op) []node.Act {
 }
 
 // StopUnitsOps stop corosync and its companions at once, without any check. They are for nodes that carry no work yet.
-func StopUnitsOps(v *view.View) []node.Op {
+func StopUnitsOps(v *view.View) []op.Op {
 	return append(companion.OnUnits(v, op.StopUnit), op.StopUnit("corosync"))
 }

@@ -97,7 +97,7 @@ func (b builder) clearGuests() []node.Step {
 	return append(steps, b.checkGuests("last", lastCheck)...)
 }
 
-func (b builder) checkGuests(name string, check node.Op) []node.Step {
+func (b builder) checkGuests(name string, check op.Op) []node.Step {
 	only := b.step(name+"-guests", node.ClassPrepare, "check that no unexpected guests are running on %s", check)
 	return view.InPhase(only.What, b.awaitTasks(name+"-tasks"), only)
 }
@@ -113,7 +113,7 @@ func (b builder) migrateBack() []node.Step {
 
 // returnSteps start the guests that have stayed on the node, migrate the others back, and check that all of them run.
 // One node sends at a time, so that Parallel holds.
-func (b builder) returnSteps(stayed []string, away map[string][]string, revive node.Op) []node.Step {
+func (b builder) returnSteps(stayed []string, away map[string][]string, revive op.Op) []node.Step {
 	last := b.step("revive", node.ClassStart, "start the guests that clusterctl shut down on %s", revive)
 	if len(away) == 0 {
 		return []node.Step{last}
@@ -132,7 +132,7 @@ func (b builder) returnSteps(stayed []string, away map[string][]string, revive n
 	return append([]node.Step{b.step("stayed", node.ClassStart, "start the guests that remained on %s", op.RunGuests(stayed))}, steps...)
 }
 
-func (b builder) returnOp(ids []string) node.Op {
+func (b builder) returnOp(ids []string) op.Op {
 	back := op.Migration{Parallel: b.Parallel, WithDisks: true, Way: op.Back, Timeout: b.GuestTimeout}
 	for _, id := range ids {
 		back.Moves = append(back.Moves, op.Move{Guest: id, To: b.Nodes[0]})
@@ -165,7 +165,7 @@ func (b builder) returnActs() []node.Act {
 	away := b.migratedByTarget()
 	for _, source := range b.targets() {
 		back := b.returnOp(away[source])
-		acts = append(acts, node.Act{Nodes: []string{source}, Ops: []node.Op{back}, Soft: true})
+		acts = append(acts, node.Act{Nodes: []string{source}, Ops: []op.Op{back}, Soft: true})
 	}
 	return append(acts, b.memberAct(op.RunNotedGuests()))
 }

@@ -28,7 +28,7 @@ func (b builder) addSpareVote() []node.Step {
 	return []node.Step{{
 		ID: b.stepID("majority"), What: fmt.Sprintf("give %s a spare vote so that it keeps quorum without %s", holder, b.Nodes[0]),
 		Class: node.ClassPrepare,
-		Do:    node.Act{Nodes: []string{holder}, Ops: []node.Op{op.AddSpareVote(vote)}, Postcondition: b.membersExpect(2*vote.Votes + 1)},
+		Do:    node.Act{Nodes: []string{holder}, Ops: []op.Op{op.AddSpareVote(vote)}, Postcondition: b.membersExpect(2*vote.Votes + 1)},
 		Undo:  b.ownUndo(b.dropSpareVoteActs()...),
 	}}
 }
@@ -51,7 +51,7 @@ func EndSpareVote(holder *view.Node, members []node.Member) node.Step {
 func dropVoteStep(id, holder string, vote op.SpareVote, post *node.Postcondition) node.Step {
 	return node.Step{
 		ID: id, What: "remove the spare vote from " + holder, Class: node.ClassPrepare,
-		Do: node.Act{Nodes: []string{holder}, Ops: []node.Op{op.DropSpareVote(vote)}, Postcondition: post},
+		Do: node.Act{Nodes: []string{holder}, Ops: []op.Op{op.DropSpareVote(vote)}, Postcondition: post},
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/ha"
@@ -137,7 +138,7 @@ func (b builder) stepID(name string) string {
 }
 
 // step returns a step on the nodes of the request. format has a %s for their names.
-func (b builder) step(name, class, format string, ops ...node.Op) node.Step {
+func (b builder) step(name, class, format string, ops ...op.Op) node.Step {
 	return node.Step{ID: b.stepID(name), What: fmt.Sprintf(format, problem.AndList(b.Nodes)), Class: class, Do: node.ActOn(b.Nodes, ops...)}
 }
 

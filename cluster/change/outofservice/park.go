@@ -20,7 +20,7 @@ var (
 )
 
 // HoldOp returns the operation that keeps the cluster's services from starting on nodes.
-func HoldOp(v *view.View, names []string) node.Op {
+func HoldOp(v *view.View, names []string) op.Op {
 	units := slices.DeleteFunc(slices.Concat(membershipUnits, workUnits), func(unit string) bool {
 		return !slices.ContainsFunc(names, func(name string) bool { return v.Node(name).Facts.Units[unit].Loaded })
 	})
@@ -58,8 +58,8 @@ func ReleaseLeftSteps(v *view.View, names []string) []node.Step {
 
 // parkOps hold the services first, so that a reboot at any later moment leaves them off. Then they stop all again,
 // because the node may have rebooted since its Pacemaker or HA was stopped.
-func (b builder) parkOps() []node.Op {
-	return slices.Concat([]node.Op{HoldOp(b.v, b.Nodes)}, ha.ReleaseWatchdogOps(b.v), StopUnitsOps(b.v))
+func (b builder) parkOps() []op.Op {
+	return slices.Concat([]op.Op{HoldOp(b.v, b.Nodes)}, ha.ReleaseWatchdogOps(b.v), StopUnitsOps(b.v))
 }
 
 // unparkActs undo parkOps. revive starts corosync.

@@ -89,7 +89,7 @@ func (b builder) awaitMigrations(name string) node.Step {
 }
 
 // stepOnMembers takes all members, because a migration is a task only on its source node.
-func (b builder) stepOnMembers(name, format string, wait node.Op) node.Step {
+func (b builder) stepOnMembers(name, format string, wait op.Op) node.Step {
 	step := b.step(name, node.ClassPrepare, format, wait)
 	step.Do.Nodes = node.MemberNames(b.v.RunningMembers(nil))
 	return step

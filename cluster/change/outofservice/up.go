@@ -168,7 +168,7 @@ func (b builder) startPacemaker() []node.Step {
 	case risk.Start:
 		return []node.Step{start}
 	case risk.Maintain: // the node stays drained until undrain
-		start.Do.Ops = slices.Concat([]node.Op{op.StartUnit("corosync")}, start.Do.Ops, []node.Op{op.AwaitPacemaker()},
+		start.Do.Ops = slices.Concat([]op.Op{op.StartUnit("corosync")}, start.Do.Ops, []op.Op{op.AwaitPacemaker()},
 			pacemaker.StandbyOps(b.v.Node(nodes[0]), true), b.resetBootOps())
 		return []node.Step{start}
 	case risk.Disconnect: // a rollback disconnects the node again
@@ -177,11 +177,11 @@ func (b builder) startPacemaker() []node.Step {
 	return view.InPhase(start.What, append([]node.Step{start}, pacemaker.RejoinedSteps(b.v, b.stepID("joined"), nodes)...)...)
 }
 
-func (b builder) resetBootOps() []node.Op {
+func (b builder) resetBootOps() []op.Op {
 	if !b.holdsPacemakerAtBoot() {
 		return nil
 	}
-	return []node.Op{op.ResetBoot(pacemaker.Unit)}
+	return []op.Op{op.ResetBoot(pacemaker.Unit)}
 }
 
 // checkAllStarted fails for the nodes that a start with a CommitPoint has gone on without, and for a lack of quorum.
@@ -196,7 +196,7 @@ func (b builder) checkAllStarted() []node.Step {
 		all.Quorate, all.Deadline = true, 10*time.Second
 		first = []node.Step{{
 			ID: "rest", What: "check that the started nodes have joined", Class: node.ClassStart,
-			Do: node.Act{Nodes: nodes, Ops: []node.Op{op.StartUnit("corosync")}, Postcondition: &all},
+			Do: node.Act{Nodes: nodes, Ops: []op.Op{op.StartUnit("corosync")}, Postcondition: &all},
 		}}
 	}
 	return append(first, checkUnitRuns(pacemaker.Unit, pacemaker.NodesToStart(b.v, b.Nodes))...)
@@ -284,9 +284,9 @@ func (b builder) endDrainOf(nodes []string, whose op.Drainer) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
-	mode, ops := "standby", []node.Op{op.Undrain(whose)}
+	mode, ops := "standby", []op.Op{op.Undrain(whose)}
 	if b.v.IsPVE() {
-		mode, ops = "maintenance mode", append([]node.Op{op.AwaitWritable()}, ops...)
+		mode, ops = "maintenance mode", append([]op.Op{op.AwaitWritable()}, ops...)
 	}
 	return []node.Step{{
 		ID: b.stepID("undrain"), What: "take " + problem.AndList(nodes) + " out of " + mode, Class: node.ClassStart,
@@ -321,8 +321,8 @@ func (b builder) endAnyDrain() []node.Step {
 
 // reviveOps start what ran on a node before. On many clusters nothing starts at boot, and the node may have been
 // reset while the run was paused.
-func (b builder) reviveOps() []node.Op {
-	var ops []node.Op
+func (b builder) reviveOps() []op.Op {
+	var ops []op.Op
 	for _, unit := range []string{"corosync", companion.QdeviceUnit, pacemaker.Unit, ha.CrmUnit, ha.LrmUnit} {
 		if b.v.Node(b.Nodes[0]).Facts.Units[unit].Running() {
 			ops = append(ops, op.StartUnitIfItRan(unit))
@@ -378,9 +378,9 @@ func CompareSteps(v *view.View) []node.Step {
 	case !v.IsQuorate():
 		return nil
 	case on != nil && pacemaker.HasJoined(on):
-		step.Do = node.Act{Nodes: pacemaker.RunningOn(v, members), One: true, Ops: []node.Op{pacemaker.IdleOp(v, nil)}}
+		step.Do = node.Act{Nodes: pacemaker.RunningOn(v, members), One: true, Ops: []op.Op{pacemaker.IdleOp(v, nil)}}
 	case len(guests) > 0:
-		step.Do, step.Compares.Guests = node.Act{Nodes: members, One: true, Ops: []node.Op{op.AwaitWritable()}}, guests
+		step.Do, step.Compares.Guests = node.Act{Nodes: members, One: true, Ops: []op.Op{op.AwaitWritable()}}, guests
 	default:
 		return nil
 	}

@@ -371,7 +371,7 @@ func (a *adding) filesStep(nodes []corosyncconf.Node) node.Step {
 	undo := slices.Concat(
 		ha.StopFirstOps(a.join, names), // a node that restarts meanwhile starts corosync on its own
 		pacemaker.DropReceivedCIB(a.join, names),
-		[]node.Op{op.RestoreFile(node.KeyPath), op.RestoreFile(node.ConfPath), op.ResetUnit("corosync")},
+		[]op.Op{op.RestoreFile(node.KeyPath), op.RestoreFile(node.ConfPath), op.ResetUnit("corosync")},
 	)
 	step := node.Step{ID: a.roll.stepID("prepare"),
 		What: "copy the cluster configuration to " + problem.AndList(names) + " and validate it", Class: node.ClassPrepare,
@@ -444,7 +444,7 @@ func (a *adding) unlistWhileRunning(c confChange, nodes []corosyncconf.Node) []n
 	slices.Reverse(c.reloadBack.Nodes)
 
 	expect := op.TryExpectVotes(a.v.Conf.Config().ExpectedVotes())
-	c.undoAfterReload = []node.Act{{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []node.Op{expect}}}
+	c.undoAfterReload = []node.Act{{Nodes: node.MemberNames(a.roll.before), One: true, Ops: []op.Op{expect}}}
 	return a.roll.undoSwap(c)
 }
 

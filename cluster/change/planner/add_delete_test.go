@@ -317,8 +317,8 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 		}
 		for _, step := range plan.Steps {
 			for _, victim := range step.Do.Nodes {
-				for i, op := range step.Do.Ops {
-					t.Run(fmt.Sprintf("%s: %s of %s on %s", c.name, op.Kind, step.ID, victim), func(t *testing.T) {
+				for i, opened := range step.Do.Ops {
+					t.Run(fmt.Sprintf("%s: %s of %s on %s", c.name, opened.Kind, step.ID, victim), func(t *testing.T) {
 						w := clustertest.Running(t, c.members, c.machines, nil)
 						before := w.State()
 						content := map[string]string{}
@@ -327,7 +327,7 @@ func TestAFailedChangeIsTakenBackWithoutCostingQuorum(t *testing.T) {
 							content[name] = b.File(node.ConfPath)
 						}
 						failed := false
-						w.Machine(victim).Fail = func(n node.Note, o node.Op) error {
+						w.Machine(victim).Fail = func(n node.Note, o op.Op) error {
 							if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
 								failed = true
 								return errors.New("it broke")

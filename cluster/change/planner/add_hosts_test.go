@@ -186,7 +186,7 @@ func TestTheQuorumDeviceStartsAtBootWhereCorosyncDoes(t *testing.T) {
 		}
 		for command, p := range map[string]*node.Plan{"qdevice add": device, "add": planN4(t, w, setBoot)} {
 			enables := slices.ContainsFunc(p.Steps, func(s node.Step) bool {
-				return slices.Contains(s.Do.Ops, node.Op{Kind: op.KindEnableUnit, Unit: "corosync-qdevice"})
+				return slices.Contains(s.Do.Ops, op.Op{Kind: op.KindEnableUnit, Unit: "corosync-qdevice"})
 			})
 			warns := slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return strings.Contains(p.Message, "not enabled at boot") })
 			if enables != viaPacemaker || warns == viaPacemaker {

@@ -109,7 +109,7 @@ func (ids newIDs) awaitIn(steps []node.Step) {
 
 // cibOps returns the Ops that replace the ids in the CIB of a stopped Pacemaker, and their undo. Pacemaker itself would
 // delete the old entries, together with their attributes.
-func (ids newIDs) cibOps(v *view.View) (do, undo []node.Op) {
+func (ids newIDs) cibOps(v *view.View) (do, undo []op.Op) {
 	if len(ids) == 0 || !slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) {
 		return nil, nil
 	}
@@ -118,5 +118,5 @@ func (ids newIDs) cibOps(v *view.View) (do, undo []node.Op) {
 	for old, id := range ids {
 		back[id] = old
 	}
-	return []node.Op{op.RenumberCIB(ids)}, []node.Op{op.RenumberCIB(back)}
+	return []op.Op{op.RenumberCIB(ids)}, []op.Op{op.RenumberCIB(back)}
 }

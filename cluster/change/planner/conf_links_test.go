@@ -136,7 +136,7 @@ func TestARenameRemembersUsedIDs(t *testing.T) {
 	}
 	rename := restarting(t, "totem.cluster_name", "renamed")
 	fail := func(m string) {
-		w.Machine(m).Fail = func(note node.Note, o node.Op) error {
+		w.Machine(m).Fail = func(note node.Note, o op.Op) error {
 			if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 				return errors.New("it refuses to start")
 			}
@@ -176,7 +176,7 @@ func TestConfIsTakenBackWherePacemakerStaysDown(t *testing.T) {
 			t.Fatal(err)
 		}
 		was := w.Machine("n3").Running()
-		w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+		w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 			if o.Unit == "pacemaker" && o.Kind != op.KindStopUnit {
 				return errors.New("pacemaker is broken")
 			}
@@ -205,7 +205,7 @@ func TestARestartThatFailsIsOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindStartUnit || o.Kind == op.KindStartUnitIfItRan {
 			return errors.New("broken")
 		}

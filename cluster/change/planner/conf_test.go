@@ -122,7 +122,7 @@ func TestConfOfWhichOneNodeFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := w.Machine("n1").Running()
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindSwapFile {
 			return errors.New("the disk is broken")
 		}
@@ -252,7 +252,7 @@ func TestConfInTurnIsTakenBack(t *testing.T) {
 	}
 	var starts []string
 	for _, m := range w.Machines() {
-		m.Fail = func(note node.Note, o node.Op) error {
+		m.Fail = func(note node.Note, o op.Op) error {
 			switch {
 			case (o.Kind == op.KindStartUnit || o.Kind == op.KindStartUnitIfItRan || o.Kind == op.KindRestartUnit) && m.Name() == "n2" && clustertest.Parsed(m.File(node.ConfPath)).Totem.LinkMode == "active":
 				return errors.New("it refuses to start with this file")
@@ -287,7 +287,7 @@ func TestConfStopsAllWhereNothingLessDoes(t *testing.T) {
 		t.Error("it is not said that all nodes are stopped")
 	}
 	for _, m := range w.Machines() {
-		m.Fail = func(note node.Note, o node.Op) error {
+		m.Fail = func(note node.Note, o op.Op) error {
 			for _, other := range w.Machines() {
 				if o.Kind == op.KindSwapFile && other.Active("corosync") {
 					t.Errorf("%s still runs when %s gets the new file", other.Name(), m.Name())
@@ -371,7 +371,7 @@ func TestConfInTurnIsNotTakenBackAtTheCostOfQuorum(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n2").Fail = func(note node.Note, o node.Op) error {
+		w.Machine("n2").Fail = func(note node.Note, o op.Op) error {
 			if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 				trouble := w.Trouble
 				w.Trouble = nil // n1 is alone until n2 is back
@@ -385,7 +385,7 @@ func TestConfInTurnIsNotTakenBackAtTheCostOfQuorum(t *testing.T) {
 		for _, name := range []string{"n1", "n2"} {
 			m := w.Machine(name)
 			fail := m.Fail
-			m.Fail = func(note node.Note, o node.Op) error {
+			m.Fail = func(note node.Note, o op.Op) error {
 				if o.Kind == op.KindRestartUnit {
 					t.Errorf("%s is restarted once more, though n3 is gone", name)
 				}
@@ -413,14 +413,14 @@ func TestConfInTurnIsTakenBackOnceWhereANodeMissedTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	n1, n2 := w.Machine("n1"), w.Machine("n2")
-	n2.Fail = func(note node.Note, o node.Op) error {
+	n2.Fail = func(note node.Note, o op.Op) error {
 		if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 			return errors.New("it refuses to start")
 		}
 		return nil
 	}
 	restarts := 0
-	n1.Fail = func(note node.Note, o node.Op) error {
+	n1.Fail = func(note node.Note, o op.Op) error {
 		switch {
 		case o.Kind == op.KindRestartUnit:
 			restarts++

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/test/clustertest"
@@ -96,7 +97,7 @@ func TestAReloadThatWaitsForAllIsNotAskedForWhenAVoteGoesAway(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			w.Machine("n1").Fail = func(note node.Note, op node.Op) error {
+			w.Machine("n1").Fail = func(note node.Note, op op.Op) error {
 				if note.Step == "swap-1" && note.Phase == node.Doing && w.Machine("n3").Active("corosync") {
 					w.Machine("n3").Stop("corosync")
 				}
@@ -121,7 +122,7 @@ func TestAReloadThatDidNotHappenIsSeenBefore31(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+		w.Machine("n1").Fail = func(note node.Note, _ op.Op) error {
 			if note.Step == "reload-1" && note.Phase == node.Doing {
 				w.WriteConf("totem {\n", "n2")
 			}

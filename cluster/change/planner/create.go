@@ -166,7 +166,7 @@ func planDefaultStop(nodes []string) []node.Step {
 		What:  fmt.Sprintf("stop corosync on %s (running with a different configuration)", problem.AndList(nodes)),
 		Class: node.ClassStop,
 		Do:    node.ActOn(nodes, outofservice.StopUnitsOps(none)...),
-		Undo:  []node.Act{node.ActOn(nodes, append([]node.Op{op.ResetUnit("corosync")}, companion.OnUnits(none, op.ResetUnit)...)...)},
+		Undo:  []node.Act{node.ActOn(nodes, append([]op.Op{op.ResetUnit("corosync")}, companion.OnUnits(none, op.ResetUnit)...)...)},
 	}}
 }
 
@@ -174,12 +174,12 @@ func planDefaultStop(nodes []string) []node.Step {
 func (f founding) writeFiles(key []byte) []node.Step {
 	phase := "write corosync.conf"
 	what := "write and validate corosync.conf.new"
-	var putKey, restoreKey []node.Op
+	var putKey, restoreKey []op.Op
 	if f.spec.isEncrypted() {
 		phase = "write corosync.conf and a new authkey"
 		what = "install a new authkey, then write and validate corosync.conf.new"
-		putKey = []node.Op{f.plan.KeyFile(key).Put()}
-		restoreKey = []node.Op{op.RestoreFile(node.KeyPath)}
+		putKey = []op.Op{f.plan.KeyFile(key).Put()}
+		restoreKey = []op.Op{op.RestoreFile(node.KeyPath)}
 	}
 
 	file := f.plan.ConfFile(f.conf)
@@ -215,7 +215,7 @@ func (f founding) startCorosync() []node.Step {
 		What:  "start corosync and wait for the cluster to form",
 		Class: node.ClassStart,
 		Phase: "start corosync",
-		Do:    node.Act{Nodes: f.names, Ops: []node.Op{op.StartUnit("corosync")}, Postcondition: formed},
+		Do:    node.Act{Nodes: f.names, Ops: []op.Op{op.StartUnit("corosync")}, Postcondition: formed},
 		Undo:  []node.Act{node.ActOn(f.names, op.StopUnit("corosync"))},
 	}
 	switch {

@@ -369,8 +369,8 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 func (d *deleting) withKeyNote(c confChange) confChange {
 	if d.key.isPending && !d.roll.dropsTwoNode(c.conf.Config()) {
 		key := cmp.Or(view.MarkOfOtherKey(d.v.Conf), d.roll.keyHash())
-		c.stageOps = []node.Op{op.NoteOldKey(key, view.NamesOf(d.leaving()))}
-		c.stageUndo = []node.Op{op.RestoreFile(node.OwedPath)}
+		c.stageOps = []op.Op{op.NoteOldKey(key, view.NamesOf(d.leaving()))}
+		c.stageUndo = []op.Op{op.RestoreFile(node.OwedPath)}
 	}
 	return c
 }
@@ -517,7 +517,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 	}
 
 	format := "rename corosync.conf and the authkey to .bak on %s"
-	var moveState, restoreState []node.Op
+	var moveState, restoreState []op.Op
 	var paths []string
 	switch {
 	case d.separates:
@@ -552,7 +552,7 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 		}
 		if n.Facts.IsParked {
 			step.Do.Ops = append(step.Do.Ops, op.ReleaseAllUnits().On(n.Name))
-			undo = append([]node.Op{outofservice.HoldOp(d.v, []string{n.Name})}, undo...)
+			undo = append([]op.Op{outofservice.HoldOp(d.v, []string{n.Name})}, undo...)
 		}
 
 		step.Undo = append(step.Undo, node.ActOn([]string{n.Name}, undo...))
@@ -567,11 +567,11 @@ func (d *deleting) lockOut(nodes []*view.Node) {
 
 // restoreConfOp returns the Op that gives a locked-out node a corosync.conf again. A node that ran
 // corosync gets the file of the last rollout. Any other node gets its own file back.
-func (d *deleting) restoreConfOp(n *view.Node) node.Op {
+func (d *deleting) restoreConfOp(n *view.Node) op.Op {
 	if !view.IsActive(n) {
 		return op.RestoreFile(node.ConfPath)
 	}
 
-	absent := node.PlannedFile{Path: node.ConfPath, Hash: node.Absent}
+	absent := op.File{Path: node.ConfPath, Hash: node.Absent}
 	return absent.TakeBack(d.plan.ConfFile(d.roll.conf).Hash)
 }

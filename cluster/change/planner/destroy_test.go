@@ -64,7 +64,7 @@ func TestDestroyStopsPacemakerEverywhereFirst(t *testing.T) {
 	r := mustDestroy(t, w, "n1", destroyProd, "n1", "n2", "n3")
 	firstStop := func(unit string) int {
 		return slices.IndexFunc(r.Plan.Steps, func(s node.Step) bool {
-			return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == unit })
+			return slices.ContainsFunc(s.Do.Ops, func(o op.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == unit })
 		})
 	}
 	if i := firstStop("pacemaker"); i >= firstStop("corosync") || len(r.Plan.Steps[i].Do.Nodes) != 3 {

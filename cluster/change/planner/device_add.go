@@ -149,7 +149,7 @@ func (s DeviceSpec) planMissing(
 	if len(notVoting) > 0 {
 		start := view.StartStep("qdevice", companion.QdeviceUnit, notVoting)
 		// it reads its certificate when it starts
-		start.Do.Ops = []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
+		start.Do.Ops = []op.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
 		start.Do.Ops = append(start.Do.Ops, enableDevice(v, &p.Notes, notVoting)...)
 		start.Do.Postcondition = companion.DeviceVotesOn(v.AsMembers(notVoting), false)
 		p.Steps = append(p.Steps, start)
@@ -208,10 +208,10 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	// node that is left would lose quorum in between.
 	c.undoLast = []node.Act{node.ActOn(members, companion.UnregisterDevice(), op.ResetBoot(companion.QdeviceUnit))}
 	r.planChange(c)
-	start := append([]node.Op{op.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
+	start := append([]op.Op{op.StartUnit(companion.QdeviceUnit)}, enableDevice(r.view, &p.Notes, members)...)
 	var undoStart []node.Act
 	if s.Algorithm == "lms" && !startsWithoutVotes { // see stopDeviceFirst; the rollback skips this if quorum needs the device
-		undoStart = []node.Act{{Nodes: members, Soft: true, Ops: []node.Op{op.StopUnit(companion.QdeviceUnit)}}}
+		undoStart = []node.Act{{Nodes: members, Soft: true, Ops: []op.Op{op.StopUnit(companion.QdeviceUnit)}}}
 	}
 	p.Steps = append(p.Steps, node.Step{
 		ID:    "device",
@@ -236,8 +236,8 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 
 // enableDevice returns the operations that start corosync-qdevice at boot, on those of the
 // nodes where corosync starts at boot. Elsewhere its unit would pull corosync in.
-func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []node.Op {
-	var ops []node.Op
+func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []op.Op {
+	var ops []op.Op
 	var disabled []string
 	for _, name := range nodes {
 		switch f := v.Node(name).Facts; {
@@ -250,7 +250,7 @@ func enableDevice(v *view.View, notes *problem.Problems, nodes []string) []node.
 
 	warnOfDisabledDevice(notes, disabled)
 	if len(ops) == len(nodes) {
-		return []node.Op{op.EnableUnit(companion.QdeviceUnit)}
+		return []op.Op{op.EnableUnit(companion.QdeviceUnit)}
 	}
 	return ops
 }

@@ -87,7 +87,7 @@ func (r *rollout) planNoDevice() error {
 
 	off := node.ActOn(r.nodes, op.DisableUnit(companion.QdeviceUnit), companion.UnregisterDevice(), op.MoveAside(node.CertificatePath))
 	// Members that were apart may expect the votes of offline nodes again.
-	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []node.Op{op.TryExpectVotes(present)}}}
+	c.undoBeforeReload = []node.Act{{Nodes: node.MemberNames(r.members), One: true, Ops: []op.Op{op.TryExpectVotes(present)}}}
 	c.undoLast = []node.Act{off}
 	r.planChange(c)
 	r.commitPoint = ""
@@ -104,7 +104,7 @@ func (r *rollout) planNoDevice() error {
 			What:  fmt.Sprintf("restore quorum on %s without waiting for the other nodes", problem.AndList(names)),
 			Class: node.ClassReload,
 			// this ends wait_for_all
-			Do: node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(expected)}, Postcondition: post},
+			Do: node.Act{Nodes: names, One: true, Ops: []op.Op{op.ExpectVotes(expected)}, Postcondition: post},
 		})
 	}
 
@@ -163,8 +163,8 @@ func (r *rollout) planExpected(before, votes int) {
 	r.addSteps(node.Step{
 		ID:   fmt.Sprintf("expect-%d", r.count),
 		What: fmt.Sprintf("set expected votes to %d", votes), Class: node.ClassReload,
-		Do:   node.Act{Nodes: names, One: true, Ops: []node.Op{op.ExpectVotes(votes)}, Postcondition: post},
-		Undo: []node.Act{{Nodes: names, One: true, Ops: []node.Op{op.TryExpectVotes(before)}}},
+		Do:   node.Act{Nodes: names, One: true, Ops: []op.Op{op.ExpectVotes(votes)}, Postcondition: post},
+		Undo: []node.Act{{Nodes: names, One: true, Ops: []op.Op{op.TryExpectVotes(before)}}},
 	})
 }
 

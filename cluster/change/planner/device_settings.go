@@ -61,11 +61,11 @@ func (r *rollout) planSettings(what string, conf *corosyncconf.File, changes []c
 	all := node.MemberNames(r.members)
 	change.undoLast = []node.Act{{
 		Nodes: all,
-		Ops:   []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnitIfItRan(companion.QdeviceUnit)},
+		Ops:   []op.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnitIfItRan(companion.QdeviceUnit)},
 		Soft:  true,
 	}}
 	r.planChange(change)
-	again := []node.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
+	again := []op.Op{op.StopUnit(companion.QdeviceUnit), op.StartUnit(companion.QdeviceUnit)}
 	if slices.ContainsFunc(changes, func(c corosyncconf.Change) bool { return c.Path == "quorum.device.net.tie_breaker" }) {
 		r.addSteps(node.Step{
 			ID: "unvote", What: "stop corosync-qdevice on all nodes", Class: node.ClassStop,

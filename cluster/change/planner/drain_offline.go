@@ -321,7 +321,7 @@ func planRelease(v *view.View, moved []guest.Recovered) []node.Step {
 	}
 	return []node.Step{{
 		ID: "release", What: "stop tracking the recovered guests", Class: node.ClassPrepare,
-		Do: node.Act{Nodes: []string{moved[0].To}, Ops: []node.Op{op.ForgetHomes([]node.ID{0}, nil)}, Soft: true},
+		Do: node.Act{Nodes: []string{moved[0].To}, Ops: []op.Op{op.ForgetHomes([]node.ID{0}, nil)}, Soft: true},
 	}}
 }
 

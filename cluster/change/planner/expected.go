@@ -79,7 +79,7 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	// corosync refuses the old number if a node has joined since, or if it would end quorum. The rollback then says so.
 	names := node.MemberNames(members)
 	act.Postcondition.Quorate = after.Quorate
-	undo := node.Act{Nodes: names, One: true, Ops: []node.Op{op.TryExpectVotes(status.Expected)}}
+	undo := node.Act{Nodes: names, One: true, Ops: []op.Op{op.TryExpectVotes(status.Expected)}}
 	p.Steps = []node.Step{{
 		ID:    "expect",
 		What:  fmt.Sprintf("set expected votes to %d on %s", votes, problem.AndList(names)),
@@ -162,16 +162,16 @@ func setExpectedAct(members []node.Member, votes int, quorate bool) node.Act {
 	return node.Act{
 		Nodes:         node.MemberNames(members),
 		One:           true,
-		Ops:           []node.Op{op.ExpectVotes(votes)},
+		Ops:           []op.Op{op.ExpectVotes(votes)},
 		Postcondition: &node.Postcondition{Members: members, Expected: votes, Quorate: quorate, Deadline: view.FormTime(len(members))},
 	}
 }
 
 // expectOps returns the Ops of an act that sets the expected votes. Canceling wait_for_all makes corosync expect the votes of its
 // file again. So a partition that would still be waiting first expects only the votes that it has, which ends the wait.
-func expectOps(model *quorumcheck.Cluster, act node.Act, status quorum.Status) []node.Op {
+func expectOps(model *quorumcheck.Cluster, act node.Act, status quorum.Status) []op.Op {
 	inTurn := act
-	inTurn.Ops = append([]node.Op{op.TryExpectVotes(status.Total)}, act.Ops...)
+	inTurn.Ops = append([]op.Op{op.TryExpectVotes(status.Total)}, act.Ops...)
 	for _, act := range []node.Act{act, inTurn} {
 		if model.After(&node.Plan{}, act)[0].Tally(status.NodeID).Expected == act.Postcondition.Expected {
 			return act.Ops

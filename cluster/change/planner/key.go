@@ -125,7 +125,7 @@ func (r *rollout) planRekey(key []byte) error {
 	// The key comes last, so a node that starts in between joins with the old one.
 	swap := r.swapStep(c)
 	swap.What = "install the new authkey and corosync.conf"
-	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), node.PlannedFile{Path: node.ConfPath}.Test())
+	swap.Do.Ops = append(swap.Do.Ops, file.Swap(old), op.File{Path: node.ConfPath}.Test())
 	swap.Undo = r.undoSwap(c, restoreKey)
 	reload := r.reloadSteps(c, "reload corosync to switch all members to the new authkey")
 	if !hasPeers {
@@ -143,7 +143,7 @@ func (r *rollout) planRekey(key []byte) error {
 	reset.reload = r.asReread(reset.reload, file.Hash, op.ProveKey)
 	reset.reload.Postcondition.Deadline = rejoinTime
 	stageReset := r.stageStep(reset) // it is a part of the first swap, which saves a round trip
-	swap.Do.Ops = slices.Concat(swap.Do.Ops, []node.Op{op.RetransmitAtOnce()}, stageReset.Do.Ops)
+	swap.Do.Ops = slices.Concat(swap.Do.Ops, []op.Op{op.RetransmitAtOnce()}, stageReset.Do.Ops)
 	swap.Undo = append(stageReset.Undo, swap.Undo...)
 	r.addSteps(swap)
 	r.addSteps(reload...)
@@ -156,16 +156,16 @@ func (r *rollout) planRekey(key []byte) error {
 
 // stageKeyStep returns the step that stages a new key together with its configuration. old is the
 // hash of the present key.
-func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) node.Step {
-	c.stageUndo = []node.Op{key.Unstage()}
+func (r *rollout) stageKeyStep(c confChange, key op.File, old string) node.Step {
+	c.stageUndo = []op.Op{key.Unstage()}
 	if r.locksOut {
-		c.stageOps = []node.Op{op.NoteKeyVersion(key.Hash, c.conf.ConfigVersion())}
+		c.stageOps = []op.Op{op.NoteKeyVersion(key.Hash, c.conf.ConfigVersion())}
 		c.stageUndo = append(c.stageUndo, op.RestoreFile(op.KeyVersionPath))
 	}
 
-	var first []node.Op
+	var first []op.Op
 	if len(r.members) > 0 {
-		first = []node.Op{op.CheckKeyReload()}
+		first = []op.Op{op.CheckKeyReload()}
 		// An absent member would miss the reload, and one whose last reload has failed may fail again.
 		c.stagePostcondition = r.confIsLoaded(c.old)
 		if r.count > 1 { // an earlier reload of this plan has shown that reloads work
@@ -175,7 +175,7 @@ func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) n
 
 	stage := r.stageStep(c)
 	stage.What = "stage and validate the new authkey"
-	stage.Do.Ops = slices.Concat(first, []node.Op{key.Write(old)}, stage.Do.Ops)
+	stage.Do.Ops = slices.Concat(first, []op.Op{key.Write(old)}, stage.Do.Ops)
 	return stage
 }
 
@@ -184,7 +184,7 @@ func (r *rollout) stageKeyStep(c confChange, key node.PlannedFile, old string) n
 func (r *rollout) asReread(reload node.Act, key string, round op.Round) node.Act {
 	reload.One = false
 	reload.Conf = ""
-	reload.Ops = []node.Op{op.RereadKey(key, r.members[0].ID, round)}
+	reload.Ops = []op.Op{op.RereadKey(key, r.members[0].ID, round)}
 	return reload
 }
 
@@ -257,18 +257,18 @@ func SharedKey(ctx context.Context, v *view.View, nodes map[string]node.Node) ([
 
 // lockOutOps returns the operations after which a node cannot return to the cluster on its own.
 // They stop corosync again, because the node may have rebooted since it was stopped.
-func lockOutOps(v *view.View) []node.Op {
+func lockOutOps(v *view.View) []op.Op {
 	stop, off, _ := companion.LeaveOps(v)
 	return slices.Concat(
-		companion.OnUnits(v, op.DisableUnit), []node.Op{op.DisableUnit("corosync")},
+		companion.OnUnits(v, op.DisableUnit), []op.Op{op.DisableUnit("corosync")},
 		stop, outofservice.StopUnitsOps(v),
-		[]node.Op{op.MoveAside(node.ConfPath), op.MoveAside(node.KeyPath)}, off)
+		[]op.Op{op.MoveAside(node.ConfPath), op.MoveAside(node.KeyPath)}, off)
 }
 
 // undoLockOutOps undoes lockOutOps, but does not start corosync. confBack gives the node its corosync.conf.
-func undoLockOutOps(v *view.View, confBack node.Op) []node.Op {
+func undoLockOutOps(v *view.View, confBack op.Op) []op.Op {
 	_, _, undo := companion.LeaveOps(v)
 	return slices.Concat(
-		[]node.Op{op.ResetBoot("corosync")}, companion.OnUnits(v, op.ResetBoot),
-		[]node.Op{op.RestoreFile(node.KeyPath), confBack}, undo)
+		[]op.Op{op.ResetBoot("corosync")}, companion.OnUnits(v, op.ResetBoot),
+		[]op.Op{op.RestoreFile(node.KeyPath), confBack}, undo)
 }

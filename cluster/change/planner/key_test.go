@@ -102,20 +102,20 @@ func TestARotationIsTakenBackFromAnywhere(t *testing.T) {
 	plan := planRotate(t, clustertest.Running(t, 3, 3, nil))
 	for _, step := range plan.Steps {
 		for _, victim := range victims(step) {
-			for i, op := range step.Do.Ops {
+			for i, opened := range step.Do.Ops {
 				for _, how := range []string{"fails", "killed"} {
-					t.Run(fmt.Sprintf("%s of %s on %s, %s", op.Kind, step.ID, victim, how), func(t *testing.T) {
+					t.Run(fmt.Sprintf("%s of %s on %s, %s", opened.Kind, step.ID, victim, how), func(t *testing.T) {
 						w := clustertest.Running(t, 3, 3, nil)
 						before, content := w.State(), map[string]string{}
 						for _, m := range w.Machines() {
 							content[m.Name()] = m.File(node.ConfPath)
 						}
-						at := func(n node.Note, o node.Op) bool {
+						at := func(n node.Note, o op.Op) bool {
 							return n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i]
 						}
 						dead := false
 						for _, m := range w.Machines() {
-							m.Fail = func(n node.Note, o node.Op) error {
+							m.Fail = func(n node.Note, o op.Op) error {
 								if (m.Name() == victim || step.Do.One) && at(n, o) {
 									if how == "killed" {
 										dead = true
@@ -156,7 +156,7 @@ func TestAMemberThatStartsInTheMiddleOfARotationComesBack(t *testing.T) {
 	// Where it is started, and what then becomes of the rotation.
 	for _, tt := range []struct {
 		step string
-		op   node.OpKind
+		op   op.Kind
 		goes string
 	}{{"reload-1", op.KindRereadKey, "on"}, {"reload-1", op.KindRereadKey, "back"}, {"swap-1", op.KindTestConf, "back"}} {
 		t.Run(tt.step+", it goes "+tt.goes, func(t *testing.T) {
@@ -168,7 +168,7 @@ func TestAMemberThatStartsInTheMiddleOfARotationComesBack(t *testing.T) {
 			}
 			n3 := w.Machine("n3")
 			for _, m := range w.Machines() {
-				m.Fail = func(n node.Note, o node.Op) error {
+				m.Fail = func(n node.Note, o op.Op) error {
 					if n != (node.Note{Phase: node.Doing, Step: tt.step}) || o.Kind != tt.op || m != n3 {
 						return nil
 					}
@@ -195,7 +195,7 @@ func TestAMemberThatStartsInTheMiddleOfARotationComesBack(t *testing.T) {
 func TestARotationIsNotBegunWhenAMemberHasGoneMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
-		w.Machine("n1").Fail = func(_ node.Note, o node.Op) error {
+		w.Machine("n1").Fail = func(_ node.Note, o op.Op) error {
 			if o.Kind == op.KindCheckKeyReload {
 				w.Machine("n3").Stop("corosync")
 			}
@@ -301,7 +301,7 @@ func TestADelnodeIsCommittedWhenItsRotationFails(t *testing.T) {
 					p := planDelete(t, w.View(t))
 					if end == "fails" {
 						for _, m := range w.Machines() {
-							m.Fail = func(n node.Note, _ node.Op) error {
+							m.Fail = func(n node.Note, _ op.Op) error {
 								if (m.Name() == victim || step.Do.One) && n == (node.Note{Phase: node.Doing, Step: step.ID}) {
 									return errors.New("it broke")
 								}

@@ -125,7 +125,7 @@ func TestAMoveWithoutQuorumIsTakenBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(note node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(note node.Note, o op.Op) error {
 		if note.Phase == node.Doing && o.Kind == op.KindStartUnit {
 			return errors.New("it does not start")
 		}

@@ -112,7 +112,7 @@ func TestTheOnlyLinkMoves(t *testing.T) {
 		w := clustertest.Running(t, size, 3, clustertest.OneLink)
 		before := w.Machine("n1").Running()
 		var seen [][2]int // how many addresses the links 0 and 1 have, as n1 runs
-		w.Machine("n1").Fail = func(_ node.Note, o node.Op) error {
+		w.Machine("n1").Fail = func(_ node.Note, o op.Op) error {
 			if o.Kind == op.KindReloadConf {
 				seen = append(seen, [2]int{len(w.Addresses(0)), len(w.Addresses(1))})
 			}
@@ -178,7 +178,7 @@ func TestUndoNamesAMemberOnALinkThatGoes(t *testing.T) {
 			t.Fatal(err)
 		}
 		watch := w.Trouble
-		w.Machine("n1").Fail = func(note node.Note, _ node.Op) error {
+		w.Machine("n1").Fail = func(note node.Note, _ op.Op) error {
 			switch note {
 			case node.Note{Phase: node.Doing, Step: "stage-3"}:
 				return errors.New("it broke")
@@ -248,13 +248,13 @@ func TestOtherTransportsMoveWhileAllAreStopped(t *testing.T) {
 	if clustertest.CountStops(p) != 1 || !p.StopsAll() || reloads(p) != 0 {
 		t.Errorf("the plan stops all %d times and reloads %d times", clustertest.CountStops(p), reloads(p))
 	}
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindReachAddresses {
 			return errors.New("no answer from 10.0.1.3")
 		}
 		return nil
 	}
-	w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n3").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindStopUnit {
 			t.Error("stopped, although not all are reached")
 		}

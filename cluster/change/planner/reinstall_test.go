@@ -225,7 +225,7 @@ func TestReinstalledNodeThatDoesNotStartIsAsBefore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n3").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindEnableUnit {
 			return fmt.Errorf("no")
 		}

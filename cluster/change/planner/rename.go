@@ -356,7 +356,7 @@ func (r *renaming) sbdFiles() map[string][]byte {
 
 // hostnameStep returns the step that sets the host name, and the name in sbd's settings. The operations in first come
 // before that, also in its undo.
-func (r *renaming) hostnameStep(first ...node.Op) node.Step {
+func (r *renaming) hostnameStep(first ...op.Op) node.Step {
 	on := []string{r.n.Name}
 	name := r.hostname()
 	files := r.sbdFiles()
@@ -474,7 +474,7 @@ func (r *renaming) planPacemaker() []node.Step {
 	back.One = len(editors) > 1
 	edit := node.Step{
 		ID: "cib", What: fmt.Sprintf("rename the node to %s in the Pacemaker configuration", r.to), Class: node.ClassSwitch,
-		Do: node.Act{Nodes: editors, One: true, Ops: []node.Op{do}},
+		Do: node.Act{Nodes: editors, One: true, Ops: []op.Op{do}},
 	}
 	if stale == "" && len(r.reload)+len(r.planHostname()) == 0 {
 		if len(edits) == 0 {
@@ -499,7 +499,7 @@ func (r *renaming) planEditWhileStopped(edit node.Step, undoEdit node.Act) []nod
 	stop := node.ActOn(request.Nodes, op.StopUnit(pacemaker.Unit))
 	restart := node.Act{
 		Nodes:         request.Nodes,
-		Ops:           []node.Op{op.RestartAfter(hostname.ID, "corosync")},
+		Ops:           []op.Op{op.RestartAfter(hostname.ID, "corosync")},
 		Postcondition: request.Back,
 		Leave:         []node.ID{n.Conf.ID},
 	}
@@ -512,7 +512,7 @@ func (r *renaming) planEditWhileStopped(edit node.Step, undoEdit node.Act) []nod
 	// when the node joins.
 	hostname.Undo = append(hostname.Undo, node.Act{Nodes: request.Nodes, Ops: undoEdit.Ops, Soft: true})
 	idle := op.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true}) // until the resources have returned
-	s.Drain[0].Undo = append(s.Rollback, node.Act{Nodes: request.Nodes, Ops: []node.Op{idle}, Soft: true})
+	s.Drain[0].Undo = append(s.Rollback, node.Act{Nodes: request.Nodes, Ops: []op.Op{idle}, Soft: true})
 	joined := pacemaker.JoinStep(v, "joined", request.Nodes)
 	joined.Do.Postcondition, joined.Undo = request.Back, []node.Act{stop} // a node that is cut off joins itself
 

@@ -26,7 +26,7 @@ func TestRestartIsOneNodeAfterTheOther(t *testing.T) {
 			}
 			var stopped []string
 			for _, m := range w.Machines() {
-				m.Fail = func(_ node.Note, o node.Op) error {
+				m.Fail = func(_ node.Note, o op.Op) error {
 					if o.Kind == op.KindStopUnit {
 						stopped = append(stopped, m.Name())
 						for _, other := range w.Machines() {
@@ -68,13 +68,13 @@ func TestRestartStopsWhenAMemberDiesMeanwhile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindStopUnit {
 			return errors.New("n2 was stopped although n3 is dead")
 		}
 		return nil
 	}
-	w.Machine("n1").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n1").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindStartUnit { // the last thing before n2's turn
 			w.Machine("n3").Kill()
 		}

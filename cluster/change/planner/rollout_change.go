@@ -19,7 +19,7 @@ import (
 type confChange struct {
 	what, phase     string
 	old, conf, undo *corosyncconf.File // undo is old under a higher version
-	was, is, back   node.PlannedFile   // the same as files of the plan
+	was, is, back   op.File            // the same as files of the plan
 
 	replaces string // the hash of the nodes' file; "": each has the file with which the operation began
 	adoption string // see describeAdoption
@@ -29,7 +29,7 @@ type confChange struct {
 	reloadBack node.Act // makes those that stay load undo
 
 	// The extras.
-	stageOps, stageUndo []node.Op           // come last in stage, and in its undo
+	stageOps, stageUndo []op.Op             // come last in stage, and in its undo
 	stagePostcondition  *node.Postcondition // is awaited at the end of stage
 	stageWaitText       string              // says what that is
 	stagePhase          string              // the phase of stage, if that is not the change itself
@@ -106,7 +106,7 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 }
 
 // forwardReload returns the act that makes the members load the new file of c.
-func (r *rollout) forwardReload(c confChange, first []node.Op) node.Act {
+func (r *rollout) forwardReload(c confChange, first []op.Op) node.Act {
 	post := r.confIsLoaded(c.conf)
 	post.Cmap = r.values
 
@@ -117,7 +117,7 @@ func (r *rollout) forwardReload(c confChange, first []node.Op) node.Act {
 }
 
 // rollbackReload returns the act that makes members load the rollback file of c.
-func (r *rollout) rollbackReload(c confChange, members []node.Member, first []node.Op) node.Act {
+func (r *rollout) rollbackReload(c confChange, members []node.Member, first []op.Op) node.Act {
 	post := r.confIsLoaded(c.undo)
 	post.Members = members
 	post.Links = r.linksBefore
@@ -152,7 +152,7 @@ func reloadTitle(what string) string {
 
 // stageStep returns the step that writes the new file beside the old one and tests it.
 func (r *rollout) stageStep(c confChange) node.Step {
-	ops := []node.Op{r.view.RememberIDs(c.old, r.top)}
+	ops := []op.Op{r.view.RememberIDs(c.old, r.top)}
 	// Test only the first rollback file. Later ones differ from a tested file only in config_version.
 	if r.count == 1 || c.undo.Config().Quorum.TwoNode != c.old.Config().Quorum.TwoNode {
 		ops = append(ops, c.back.Test())
@@ -174,7 +174,7 @@ func (r *rollout) stageStep(c confChange) node.Step {
 		CommitPoint: r.commitPoint,
 		Phase:       cmp.Or(c.stagePhase, c.phase),
 		Do:          node.Act{Nodes: r.nodes, Ops: append(ops, c.stageOps...), Postcondition: c.stagePostcondition},
-		Undo:        []node.Act{node.ActOn(r.nodes, append([]node.Op{c.is.Unstage()}, c.stageUndo...)...)},
+		Undo:        []node.Act{node.ActOn(r.nodes, append([]op.Op{c.is.Unstage()}, c.stageUndo...)...)},
 	}
 }
 
@@ -188,7 +188,7 @@ func (r *rollout) swapStep(c confChange) node.Step {
 }
 
 // undoSwap returns the acts that undo swap and reload. restore comes before the old file is installed.
-func (r *rollout) undoSwap(c confChange, restore ...node.Op) []node.Act {
+func (r *rollout) undoSwap(c confChange, restore ...op.Op) []node.Act {
 	if len(r.members) == 0 {
 		return append([]node.Act{node.ActOn(r.nodes, append(restore, c.is.TakeBack(c.replaces))...)}, c.undoLast...)
 	}
@@ -280,9 +280,9 @@ func setVersion(conf *corosyncconf.File, version uint64) (*corosyncconf.File, er
 
 // reloadAct returns the act that makes members load the configuration with the
 // hash conf. The operations in first come before the reload.
-func (r *rollout) reloadAct(members []node.Member, conf string, post *node.Postcondition, first ...node.Op) node.Act {
+func (r *rollout) reloadAct(members []node.Member, conf string, post *node.Postcondition, first ...op.Op) node.Act {
 	_, waits := findWaitForAll(r.view)
-	reloads := slices.Repeat([]node.Op{op.ReloadConf()}, max(1, r.reloads))
+	reloads := slices.Repeat([]op.Op{op.ReloadConf()}, max(1, r.reloads))
 	return node.Act{
 		Nodes:         node.MemberNames(members),
 		One:           true,

@@ -24,7 +24,7 @@ import (
 
 // order has the Ops that come right before the reload of a change, and before that of its rollback.
 type order struct {
-	forward, back []node.Op
+	forward, back []op.Op
 	losses        quorumcheck.Witnesses // if no order is safe, those of the usual one
 }
 
@@ -60,7 +60,7 @@ func (r *rollout) chooseOrder(conf *corosyncconf.File) order {
 
 // chooseRollback returns the Ops that come before the reload of a rollback. They must be safe wherever the forward act was
 // interrupted. If none are, it returns the usual ones. At a commit point, the rollback finishes the change.
-func (r *rollout) chooseRollback(forward trial, loaded corosyncconf.Config, forwardOps []node.Op) (ops []node.Op, isSafe bool) {
+func (r *rollout) chooseRollback(forward trial, loaded corosyncconf.Config, forwardOps []op.Op) (ops []op.Op, isSafe bool) {
 	if r.commitPoint != "" {
 		return forwardOps, true
 	}
@@ -84,8 +84,8 @@ func (r *rollout) chooseRollback(forward trial, loaded corosyncconf.Config, forw
 
 // runtimeChanges lists what can be done before a reload: give members their new votes, expect fewer votes, or both. corosync
 // refuses to expect fewer votes than are present, so that number is tried too.
-func (r *rollout) runtimeChanges(states []votequorum.State, from, to corosyncconf.Config) [][]node.Op {
-	var changes [][]node.Op
+func (r *rollout) runtimeChanges(states []votequorum.State, from, to corosyncconf.Config) [][]op.Op {
+	var changes [][]op.Op
 	gains := giveGainedVotes(from, to)
 	if len(gains) > 0 {
 		changes = append(changes, gains)
@@ -93,7 +93,7 @@ func (r *rollout) runtimeChanges(states []votequorum.State, from, to corosynccon
 
 	now := lowestTally(states, r.members)
 	if fewer := max(to.ExpectedVotes(), now.Votes); fewer < now.Expected {
-		expect := []node.Op{op.TryExpectVotes(fewer)}
+		expect := []op.Op{op.TryExpectVotes(fewer)}
 		changes = append(changes, expect)
 		if len(gains) > 0 {
 			changes = append(changes, slices.Concat(expect, gains))
@@ -103,15 +103,15 @@ func (r *rollout) runtimeChanges(states []votequorum.State, from, to corosynccon
 }
 
 // usualRollbackOps returns the Ops that a rollback runs whether or not the forecast needs them. A member may have died by then.
-func usualRollbackOps(from, to corosyncconf.Config) []node.Op {
+func usualRollbackOps(from, to corosyncconf.Config) []op.Op {
 	return append(giveGainedVotes(from, to), expectFewerDeviceVotes(from, to)...)
 }
 
 // giveGainedVotes returns the Ops that raise the votes of members. Without them, each member expects these votes a moment
 // before it counts them.
-func giveGainedVotes(from, to corosyncconf.Config) []node.Op {
+func giveGainedVotes(from, to corosyncconf.Config) []op.Op {
 	had := votesByID(from)
-	var ops []node.Op
+	var ops []op.Op
 	for _, n := range to.Nodes {
 		if votes, wasListed := had[n.ID]; wasListed && n.Votes > votes {
 			ops = append(ops, op.GiveVotes(n.ID, n.Votes))
@@ -130,11 +130,11 @@ func votesByID(conf corosyncconf.Config) map[node.ID]int {
 
 // expectFewerDeviceVotes returns the Op that lowers the expected votes if the quorum device loses some of its votes. Each member
 // stops counting those as soon as it has read the file. corosync refuses the Op if all votes are present, and then they suffice.
-func expectFewerDeviceVotes(from, to corosyncconf.Config) []node.Op {
+func expectFewerDeviceVotes(from, to corosyncconf.Config) []op.Op {
 	if to.DeviceVotes() == 0 || to.DeviceVotes() >= from.DeviceVotes() {
 		return nil
 	}
-	return []node.Op{op.TryExpectVotes(to.ExpectedVotes())}
+	return []op.Op{op.TryExpectVotes(to.ExpectedVotes())}
 }
 
 // trial is a reload as the model plays it.
@@ -145,7 +145,7 @@ type trial struct {
 }
 
 // tryReload plays that the nodes get conf, and that a member runs ops and reloads. It leaves the plan alone.
-func (r *rollout) tryReload(states []votequorum.State, conf *corosyncconf.File, ops []node.Op) trial {
+func (r *rollout) tryReload(states []votequorum.State, conf *corosyncconf.File, ops []op.Op) trial {
 	scratch := &node.Plan{}
 	t := trial{before: states}
 	play := func(act node.Act) {

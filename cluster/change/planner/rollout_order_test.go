@@ -98,7 +98,7 @@ func TestARollbackUndoesVotesThatWereSetAtRuntime(t *testing.T) {
 				before := w.Machine("n1").Runtime().Quorum
 				reloads := slices.DeleteFunc(slices.Clone(p.Steps), func(s node.Step) bool { return !s.Do.HasOp(op.KindReloadConf) })
 				for _, m := range w.Machines() {
-					m.Fail = func(note node.Note, o node.Op) error {
+					m.Fail = func(note node.Note, o op.Op) error {
 						if note.Step == reloads[failing].ID && note.Phase == node.Doing && o.Kind == op.KindReloadConf {
 							return fmt.Errorf("reload %d fails", failing)
 						}

@@ -158,7 +158,7 @@ func down(t *testing.T, size int, broken ...string) (*clustertest.World, *view.V
 		m := w.Machine(v.Nodes[i].Name)
 		m.Stop("corosync")
 		if slices.Contains(broken, m.Name()) {
-			m.Fail = func(_ node.Note, o node.Op) error {
+			m.Fail = func(_ node.Note, o op.Op) error {
 				if o.Kind == op.KindStartUnit {
 					return errors.New("no such device")
 				}

@@ -228,7 +228,7 @@ func (s splitSweep) splitDuring(states []votequorum.State, act node.Act) string 
 	return ""
 }
 
-func isReload(o node.Op) bool { return op.EffectOf(o, true) == op.Reloads }
+func isReload(o op.Op) bool { return op.EffectOf(o, true) == op.Reloads }
 
 // splitReload lets the reload of an act reach each subset of the members, which is split off at that moment.
 func (s splitSweep) splitReload(states []votequorum.State, act node.Act) string {

@@ -262,7 +262,7 @@ func TestASyncThatFailsLeavesOneVersionRunning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n3").Fail = func(note node.Note, o node.Op) error {
+	w.Machine("n3").Fail = func(note node.Note, o op.Op) error {
 		if note.Phase == node.Doing && o.Kind == op.KindPutFile {
 			return errors.New("disk full")
 		}

@@ -456,7 +456,7 @@ func TestDelnodeCountsTheVotesAgainWhenPacemakerHasStopped(t *testing.T) {
 		}
 	}
 	w.Trouble = nil
-	w.Machine("n4").Fail = func(note node.Note, o node.Op) error {
+	w.Machine("n4").Fail = func(note node.Note, o op.Op) error {
 		if note.Phase == node.Doing && o.Kind == op.KindStopUnit && o.Unit == "pacemaker" {
 			w.Machine("n2").Kill()
 			w.Machine("n3").Kill()

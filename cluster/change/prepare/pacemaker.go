@@ -135,7 +135,7 @@ func (m *bareMachine) disableSBD() []change {
 	if !m.wouldStartSBD() {
 		return nil
 	}
-	return []change{{what: "disable sbd so that the installation does not arm the watchdog", ops: []node.Op{op.DisableUnit("sbd")}}}
+	return []change{{what: "disable sbd so that the installation does not arm the watchdog", ops: []op.Op{op.DisableUnit("sbd")}}}
 }
 
 // forecast returns the facts as they will be when the machine is prepared.

@@ -32,7 +32,7 @@ type Preparation struct {
 // change is what a step does on one machine.
 type change struct {
 	what        string
-	ops         []node.Op
+	ops         []op.Op
 	commitPoint string // see node.Step.CommitPoint
 
 	mayFail bool // a failure is only a warning
@@ -93,15 +93,15 @@ func (m *bareMachine) install() []change {
 	return []change{{what: "install " + list, ops: m.packageOps(op.InstallPackages, lacks), commitPoint: commitPoint}}
 }
 
-func (m *bareMachine) packageOps(newOp func(manager string, packages []string) node.Op, packages []string) []node.Op {
-	return []node.Op{newOp(m.equipment.Distribution.Program(), packages)}
+func (m *bareMachine) packageOps(newOp func(manager string, packages []string) op.Op, packages []string) []op.Op {
+	return []op.Op{newOp(m.equipment.Distribution.Program(), packages)}
 }
 
 func (m *bareMachine) relabel() []change {
 	if len(m.equipment.Mislabeled) == 0 {
 		return nil
 	}
-	return []change{{what: "restore the SELinux context of corosync's files", ops: []node.Op{op.RelabelFiles()}}}
+	return []change{{what: "restore the SELinux context of corosync's files", ops: []op.Op{op.RelabelFiles()}}}
 }
 
 func (m *bareMachine) openPorts() []change {
@@ -162,8 +162,8 @@ func describeByMachine(changes []node.Step) string {
 
 // undoingOps returns the operations that remove the firewall rules which ops add, and enable the
 // units which they disable.
-func undoingOps(ops []node.Op) []node.Op {
-	var undoing []node.Op
+func undoingOps(ops []op.Op) []op.Op {
+	var undoing []op.Op
 	for _, o := range slices.Backward(ops) {
 		switch o.Kind {
 		case op.KindOpenPorts:

@@ -57,11 +57,11 @@ func TestTheHAMasterRestsDuringTheUpdate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	has := func(o node.Op) func(node.Step) bool {
+	has := func(o op.Op) func(node.Step) bool {
 		return func(s node.Step) bool { return slices.Contains(s.Do.Ops, o) }
 	}
-	update := slices.IndexFunc(p.Steps, has(node.Op{Kind: op.KindInstallUpdates}))
-	if !slices.ContainsFunc(p.Steps[:update], has(node.Op{Kind: op.KindStopHAService, Unit: ha.CrmUnit})) ||
+	update := slices.IndexFunc(p.Steps, has(op.Op{Kind: op.KindInstallUpdates}))
+	if !slices.ContainsFunc(p.Steps[:update], has(op.Op{Kind: op.KindStopHAService, Unit: ha.CrmUnit})) ||
 		!slices.ContainsFunc(p.Steps[update:], has(op.StartUnitIfItRan(ha.CrmUnit))) {
 		t.Errorf("steps: %+v", p.Steps)
 	}
@@ -75,7 +75,7 @@ func TestTheWaitForHAIsSentAgainWhileItIsPending(t *testing.T) {
 			t.Fatal(err)
 		}
 		answers := []error{node.ErrPending, node.ErrPending, errors.New("HA has failed twice to move vm:100 away")}
-		w.Machine("n2").Fail = func(_ node.Note, o node.Op) (answer error) {
+		w.Machine("n2").Fail = func(_ node.Note, o op.Op) (answer error) {
 			if o.Kind == op.KindAwaitHASettled && len(answers) > 0 {
 				answer, answers = answers[0], answers[1:]
 			}
@@ -151,7 +151,7 @@ list_running_guests() { :; }; list_guest_tasks() { :; }; read_ha() { ha_node=n2 
 func TestWhichTasksAreAwaited(t *testing.T) {
 	tasks, migrations := op.AwaitTasks([]string{"n2"}), op.AwaitMigrations([]string{"n2"})
 	for _, c := range []struct {
-		wait      node.Op
+		wait      op.Op
 		on, task  string
 		isAwaited bool
 	}{
@@ -234,7 +234,7 @@ func TestAPowerOffThatFailsStaysOpen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+		w.Machine("n3").Fail = func(_ node.Note, o op.Op) error {
 			if o.Kind == op.KindPowerOff {
 				return errors.New("systemd does not answer")
 			}

@@ -110,7 +110,7 @@ func (g *guestShutdown) forbidForce(timeout time.Duration) error {
 	return ps.Err()
 }
 
-func (g *guestShutdown) act(ops ...node.Op) node.Act {
+func (g *guestShutdown) act(ops ...op.Op) node.Act {
 	return node.Act{Nodes: g.nodes, Ops: ops, Soft: g.timeout == 0}
 }
 

@@ -52,7 +52,7 @@ func TestHAGuestsShutDownAfterHAHasStoppedAndBeforeCorosync(t *testing.T) {
 	var order []string
 	for _, step := range p.Steps {
 		for _, o := range step.Do.Ops {
-			if slices.Contains([]node.OpKind{op.KindStopAllGuests, op.KindStopFrozenGuests, op.KindStopHAService, op.KindStopUnit, op.KindDrain, op.KindPowerOff}, o.Kind) {
+			if slices.Contains([]op.Kind{op.KindStopAllGuests, op.KindStopFrozenGuests, op.KindStopHAService, op.KindStopUnit, op.KindDrain, op.KindPowerOff}, o.Kind) {
 				order = append(order, strings.TrimSpace(string(o.Kind)+" "+o.Unit+o.Name)+" on "+strings.Join(step.Do.Nodes, ","))
 			}
 		}
@@ -199,7 +199,7 @@ func TestOnlyADeadlineForcesGuestsOff(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, stop := range []node.Op{op.StopAllGuests(), op.StopFrozenGuests()} {
+		for _, stop := range []op.Op{op.StopAllGuests(), op.StopFrozenGuests()} {
 			i := slices.IndexFunc(p.Steps, func(s node.Step) bool { return slices.Contains(s.Do.Ops, op.WithoutForce(stop, timeout)) })
 			if i < 0 || p.Steps[i].Do.Soft != (within > 0) {
 				t.Errorf("within %s: %s is missing, or its failure has the wrong effect", within, stop.Kind)

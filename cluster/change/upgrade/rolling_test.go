@@ -33,7 +33,7 @@ func plan(t *testing.T, v *view.View, surveys upgrade.Surveys) (*node.Plan, erro
 }
 
 // nodesWith returns the nodes of the steps that have an operation, in order.
-func nodesWith(p *node.Plan, kind node.OpKind) []string {
+func nodesWith(p *node.Plan, kind op.Kind) []string {
 	var names []string
 	for _, s := range p.Steps {
 		if s.Do.HasOp(kind) {

@@ -89,7 +89,7 @@ func (t turn) shutDownGuests() []string {
 	return ids
 }
 
-func (t turn) step(id, class, format string, ops ...node.Op) node.Step {
+func (t turn) step(id, class, format string, ops ...op.Op) node.Step {
 	return node.Step{
 		ID: id + "-" + t.request.ID, What: fmt.Sprintf(format, t.forecast.Node), Class: class, Do: node.ActOn(t.request.Nodes, ops...),
 	}
@@ -122,7 +122,7 @@ func (t turn) update() []node.Step {
 	return []node.Step{outofservice.UpdateStep(t.v, t.request, "update "+problem.CountOf(len(t.forecast.Packages), "package")+" on %s")}
 }
 
-func (t turn) reboot(first []node.Op) []node.Step {
+func (t turn) reboot(first []op.Op) []node.Step {
 	format, newOp := "reboot %s", op.Reboot
 	switch t.forecast.Reboot {
 	case never:

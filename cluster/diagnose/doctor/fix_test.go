@@ -290,7 +290,7 @@ func TestFixKeepsWhatCameUp(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			w := allOff(t, tt.plant)
-			w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+			w.Machine("n3").Fail = func(_ node.Note, o op.Op) error {
 				if o.Kind == op.KindStartUnit {
 					return errors.New("no such device")
 				}

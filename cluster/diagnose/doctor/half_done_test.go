@@ -107,7 +107,7 @@ func TestAFailedRejoinLeavesTheClustersDatabaseAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindSwitchPmxcfs && op.PmxcfsModeOf(o) == op.JoinWithoutDatabase {
 			return errors.New("pmxcfs has not joined")
 		}
@@ -193,7 +193,7 @@ func TestAStoppedNodeRejoinsWithoutItsDatabase(t *testing.T) {
 		for range 9 {
 			n2.SetShared("storage.cfg", "its own")
 		}
-		n2.Fail = func(_ node.Note, o node.Op) error {
+		n2.Fail = func(_ node.Note, o op.Op) error {
 			if fails && o.Kind == op.KindSwitchPmxcfs && op.PmxcfsModeOf(o) == op.JoinWithoutDatabase {
 				return errors.New("pmxcfs has not joined")
 			}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -82,7 +81,7 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 		asWarning().explaining(problem.CodeLinkDown)
 	c.command = view.CommandOnNode(n, ssh.Quote("ip", "link", "set", name, "mtu", strconv.Itoa(want)))
 	if mtu := i.configuredMTU(); mtu != 0 {
-		c.addEvidence(fmt.Sprintf("%s on %s: %s has mtu %d", network.InterfacesPath, n.Name, name, mtu))
+		c.addEvidence(fmt.Sprintf("%s on %s: %s has mtu %d", node.InterfacesPath, n.Name, name, mtu))
 	}
 	switch {
 	case i.configured == nil:
@@ -92,7 +91,7 @@ func (d *diagnosis) addWrongMTU(link int, i linkInterface, want int) {
 	case !n.Facts.Symptoms.HasIfupdown2: // net set would refuse
 		c.Remedy = howto.Join(c.Remedy, howto.Say(fmt.Sprintf(
 			`The following command lasts only until the next reboot, so also set "mtu %d" for %s in %s.`,
-			want, name, network.InterfacesPath)))
+			want, name, node.InterfacesPath)))
 	default:
 		c.command = howto.Tool("net", "set", name, "--mtu", strconv.Itoa(want), "--node", n.Name)
 		if !slices.ContainsFunc(d.v.ConnectedLinks(d.v.RunningMembers(nil)), func(other int) bool { return other != link }) {

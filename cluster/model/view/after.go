@@ -92,7 +92,7 @@ func factsAfter(before *node.Facts, p *node.Plan, conf node.ConfFile) *node.Fact
 	return &f
 }
 
-func forecastFiles(f *node.Facts, o node.Op, conf node.ConfFile) {
+func forecastFiles(f *node.Facts, o op.Op, conf node.ConfFile) {
 	switch isAside := o.Kind == op.KindMoveAside; {
 	case o.Installs(node.ConfPath):
 		f.Conf, f.KeyUnloaded = conf, false
@@ -114,7 +114,7 @@ func forecastFiles(f *node.Facts, o node.Op, conf node.ConfFile) {
 	}
 }
 
-func forecastUnit(f *node.Facts, o node.Op) {
+func forecastUnit(f *node.Facts, o op.Op) {
 	unit, exists := f.Units[o.Unit]
 	if !exists {
 		return

@@ -97,7 +97,7 @@ func NewJoining(members *View, facts []*node.Facts) *Joining {
 
 // BootOp returns the operation that makes a unit start at boot on a new node, unless it does not on the members.
 // Debian enables corosync and pacemaker when it installs them, so it is not enough to leave them alone.
-func (j *Joining) BootOp(unit string) node.Op {
+func (j *Joining) BootOp(unit string) op.Op {
 	if slices.Contains(j.OffAtBoot, unit) {
 		return op.DisableUnit(unit)
 	}

@@ -78,7 +78,7 @@ func (v *View) UsedIDs() node.UsedIDs {
 // RememberIDs returns the operation that makes nodes remember what the cluster
 // has used once f is in place. It adds to the function of that name: the
 // highest id is kept even if f gives the cluster another name.
-func (v *View) RememberIDs(f *corosyncconf.File, version uint64) node.Op {
+func (v *View) RememberIDs(f *corosyncconf.File, version uint64) op.Op {
 	return NoteUsedIDs(f, v.UsedIDs().Highest, version)
 }
 
@@ -87,7 +87,7 @@ func (v *View) RememberIDs(f *corosyncconf.File, version uint64) node.Op {
 // given to another. The other is the highest config_version that is used or
 // planned: version, or that of f if it is higher. One version must not stand for
 // two contents, because an offline node could come back with the other one.
-func NoteUsedIDs(f *corosyncconf.File, highest node.ID, version uint64) node.Op {
+func NoteUsedIDs(f *corosyncconf.File, highest node.ID, version uint64) op.Op {
 	conf := f.Config()
 	highest = highestOwnID(highest, conf.Nodes...)
 	return op.NoteUsedIDs(conf.Totem.ClusterName, highest, max(version, conf.Totem.ConfigVersion))

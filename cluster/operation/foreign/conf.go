@@ -18,7 +18,7 @@ import (
 // change of it is added to every file that the rest of the plan installs, and all their versions move
 // up by the same amount.
 
-func installsConf(o node.Op) bool { return o.Path == node.ConfPath && installs(o) }
+func installsConf(o op.Op) bool { return o.Path == node.ConfPath && installs(o) }
 
 // rollsOutConf reports whether the rest gives an existing cluster another corosync.conf, or waits until it runs one.
 func (r Rest) rollsOutConf() bool {
@@ -101,12 +101,12 @@ func (c *reconciling) reconcileConf(changes []Change) {
 func (c *reconciling) replaceRestores(hashes map[string]string) {
 	for _, name := range c.Plan.NodeNames() {
 		merged := hashes[c.files[name][node.ConfPath].Before.Hash]
-		c.rewriteFor(name, node.ConfPath, func(o node.Op) []node.Op {
+		c.rewriteFor(name, node.ConfPath, func(o op.Op) []op.Op {
 			restores := o.Kind == op.KindRestoreFile && !op.RestoresOnlyPending(o)
 			if restores && merged != "" {
 				o = putConf(merged)
 			}
-			return []node.Op{o}
+			return []op.Op{o}
 		})
 	}
 }
@@ -126,7 +126,7 @@ func (c Change) isOnlyVersion() bool {
 	return isText(c.Now) && bytes.Equal(withoutVersion(c.Path, c.Base.Text), withoutVersion(c.Path, c.Now.Text))
 }
 
-func putConf(hash string) node.Op {
+func putConf(hash string) op.Op {
 	return op.NewFile(node.ConfPath, "0644", hash).Put()
 }
 
@@ -145,7 +145,7 @@ func (c *reconciling) neededConfs() map[string][]byte {
 			}
 		}
 		for name, files := range c.files {
-			restores := func(o node.Op) bool { return o.Kind == op.KindRestoreFile }
+			restores := func(o op.Op) bool { return o.Kind == op.KindRestoreFile }
 			if c.Plan.Seen[name].Version > 0 && slices.ContainsFunc(opsOn(*act, name, node.ConfPath), restores) {
 				confs[files[node.ConfPath].Before.Hash] = files[node.ConfPath].Before.Text
 			}
@@ -308,7 +308,7 @@ func (c *reconciling) versionRange() (before, highest uint64) {
 // withConfs returns an act with the new files in place of the planned ones. Outside /etc/pve its Ops
 // expect no particular old file, because the node refuses any that its journal does not know.
 func (c *reconciling) withConfs(act node.Act, hashes map[string]string, shift uint64) node.Act {
-	var ops []node.Op
+	var ops []op.Op
 	for _, o := range act.Ops {
 		hash := hashes[o.Blob]
 		switch {
@@ -432,7 +432,7 @@ func (c *reconciling) reloadAfterStart(has map[string]string) (reload node.Act, 
 
 		awaitsConf := post.Version > 0 && post.Version == versionOf(c.Plan.Blobs[conf])
 		if awaitsConf && !slices.ContainsFunc(names, isBehind) {
-			return node.Act{Nodes: names, One: true, Ops: []node.Op{op.ReloadConf()}, Conf: conf}, true
+			return node.Act{Nodes: names, One: true, Ops: []op.Op{op.ReloadConf()}, Conf: conf}, true
 		}
 	}
 

@@ -15,7 +15,7 @@ const (
 
 // reconcileFile handles a file that may differ between nodes.
 func (c *reconciling) reconcileFile(change Change) {
-	var ops []node.Op
+	var ops []op.Op
 	for _, act := range c.acts(c.Plan) {
 		ops = append(ops, opsOn(*act, change.Node, change.Path)...)
 	}
@@ -47,12 +47,12 @@ func (c *reconciling) reconcileFile(change Change) {
 		return
 	}
 
-	c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op { return []node.Op{change.withMerged(o, merged)} })
+	c.rewriteFor(change.Node, change.Path, func(o op.Op) []op.Op { return []op.Op{change.withMerged(o, merged)} })
 	c.result.Preserved = append(c.result.Preserved, change)
 }
 
 // withMerged returns an Op that installs the merged content instead. merged maps old hashes to new ones.
-func (c Change) withMerged(o node.Op, merged map[string]string) node.Op {
+func (c Change) withMerged(o op.Op, merged map[string]string) op.Op {
 	if o.Kind == op.KindRestoreFile || o.Kind == op.KindRollBackFile {
 		o = op.NewFile(o.Path, c.Mode, c.resultOf(o)).Put()
 	}
@@ -68,17 +68,17 @@ func (c Change) withMerged(o node.Op, merged map[string]string) node.Op {
 // skipLowerVersions keeps the rollback's intermediate files off a new node that has a higher
 // config_version. The node keeps its corosync.conf until the rollback stops it and restores its old file.
 func (c *reconciling) skipLowerVersions(change Change) {
-	c.rewriteFor(change.Node, change.Path, func(o node.Op) []node.Op {
+	c.rewriteFor(change.Node, change.Path, func(o op.Op) []op.Op {
 		isIntermediate := installsConf(o) && o.Blob != change.Before.Hash
 		if isIntermediate && versionOf(c.Plan.Blobs[o.Blob]) < versionOf(change.Now.Text) {
 			return nil
 		}
-		return []node.Op{o}
+		return []op.Op{o}
 	})
 }
 
 // resultOf returns the hash of the file after an Op.
-func (c Change) resultOf(o node.Op) string {
+func (c Change) resultOf(o op.Op) string {
 	switch {
 	case o.Kind == op.KindMoveAside:
 		return node.Absent
@@ -90,12 +90,12 @@ func (c Change) resultOf(o node.Op) string {
 
 // mergeFile applies a change to each content that the Ops install. It returns the new hashes by the old
 // ones, or why the merge fails.
-func (c *reconciling) mergeFile(change Change, ops []node.Op) (merged map[string]string, reason string) {
+func (c *reconciling) mergeFile(change Change, ops []op.Op) (merged map[string]string, reason string) {
 	switch change.Path {
 	case node.InterfacesPath, node.IPv6Path:
 		return nil, "the merged network configuration would be untested"
 	case node.ConfPath, node.PVEConfPath:
-		isNotNewer := func(o node.Op) bool {
+		isNotNewer := func(o op.Op) bool {
 			return installsConf(o) && versionOf(c.Plan.Blobs[o.Blob]) <= versionOf(change.Now.Text)
 		}
 		if !c.Undoes && c.wasMember(change.Node) && slices.ContainsFunc(ops, isNotNewer) {
@@ -122,18 +122,18 @@ func (c *reconciling) mergeFile(change Change, ops []node.Op) (merged map[string
 }
 
 // leaveAlone returns what remains of an Op of a rollback if its file stays as it is.
-func leaveAlone(o node.Op) []node.Op {
+func leaveAlone(o op.Op) []op.Op {
 	if o.Kind == op.KindRevertNetwork { // it ends a trial, and replaces only the file that was tried
-		return []node.Op{o}
+		return []op.Op{o}
 	}
 	if o.WritesToPVE() {
 		return nil
 	}
-	return []node.Op{op.RestorePendingFile(o.Path)}
+	return []op.Op{op.RestorePendingFile(o.Path)}
 }
 
 // overwrite makes an Op accept the changed file as if the operation had written it.
-func (c Change) overwrite(o node.Op) []node.Op {
+func (c Change) overwrite(o op.Op) []op.Op {
 	switch o.Kind {
 	case op.KindRevertNetwork:
 		if o.Blob == c.Base.Hash {
@@ -145,18 +145,18 @@ func (c Change) overwrite(o node.Op) []node.Op {
 			mode = "0400"
 		}
 		o.Base = ""
-		return []node.Op{op.NewFile(o.Path, mode, o.Blob).Write(""), o}
+		return []op.Op{op.NewFile(o.Path, mode, o.Blob).Write(""), o}
 	case op.KindRollBackFile:
 		changed := o
 		changed.Base = c.Now.Hash
 		if o.Base == c.Base.Hash {
-			return []node.Op{changed}
+			return []op.Op{changed}
 		}
-		return []node.Op{changed, o} // the undo of a later step may have replaced the changed file by then
+		return []op.Op{changed, o} // the undo of a later step may have replaced the changed file by then
 	case op.KindShareFile:
 		o.Base = c.Now.Hash
 	default:
 		o.Base = ""
 	}
-	return []node.Op{o}
+	return []op.Op{o}
 }

@@ -70,7 +70,7 @@ func (r Rest) acts(p *node.Plan) (acts []*node.Act) {
 }
 
 // replacedPath returns the file that an Op replaces or relies on, if admins edit such files; or "".
-func replacedPath(o node.Op) string {
+func replacedPath(o op.Op) string {
 	switch {
 	case o.Kind == op.KindPublishConf:
 		return node.PVEConfPath
@@ -83,11 +83,11 @@ func replacedPath(o node.Op) string {
 }
 
 // opsOn returns the Ops of an act that concern one file on one node.
-func opsOn(a node.Act, name, path string) []node.Op {
+func opsOn(a node.Act, name, path string) []op.Op {
 	if !slices.Contains(a.Nodes, name) {
 		return nil
 	}
-	return lists.Filter(a.OpsFor(name), func(o node.Op) bool { return replacedPath(o) == path })
+	return lists.Filter(a.OpsFor(name), func(o op.Op) bool { return replacedPath(o) == path })
 }
 
 // Paths returns the files of a node that Reconcile needs.
@@ -116,7 +116,7 @@ func IsPlanned(p *node.Plan, hash string) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(node.OpsOf(p.AllActs()), func(o node.Op) bool { return o.Blob == hash || o.Base == hash })
+	return slices.ContainsFunc(node.OpsOf(p.AllActs()), func(o op.Op) bool { return o.Blob == hash || o.Base == hash })
 }
 
 func (r Rest) wasMember(name string) bool {
@@ -143,7 +143,7 @@ func (r Rest) isForeign(c Change, files map[string]op.JournalFiles) bool {
 	case hash == c.Before.Hash:
 		return false
 	case hash == node.Absent: // nothing is lost on a machine that was only about to join
-		movesAside := func(o node.Op) bool { return o.Kind == op.KindMoveAside }
+		movesAside := func(o op.Op) bool { return o.Kind == op.KindMoveAside }
 		return r.wasMember(c.Node) && !slices.ContainsFunc(r.begunOps(c), movesAside)
 	case c.Path == node.PVEConfPath && !r.isOnlyInPmxcfs(c, files):
 		return false
@@ -166,7 +166,7 @@ func (r Rest) isOnlyInPmxcfs(c Change, files map[string]op.JournalFiles) bool {
 }
 
 // begunOps returns the Ops on a file in the steps that were begun. Those of their undos come first.
-func (r Rest) begunOps(c Change) (ops []node.Op) {
+func (r Rest) begunOps(c Change) (ops []op.Op) {
 	for _, s := range r.Plan.Steps[:r.Last+1] {
 		ops = append(ops, opsOn(s.Do, c.Node, c.Path)...)
 		for _, act := range s.Undo {
@@ -182,7 +182,7 @@ func (r Rest) changeOf(name, path string, f op.JournalFile) Change {
 	c := Change{Node: name, Path: path, JournalFile: f, Base: f.Before}
 	if strings.HasPrefix(path, "/etc/pve/") { // the journal has no copy of these files
 		ops := node.OpsOf(r.Plan.AllActs())
-		i := slices.IndexFunc(ops, func(o node.Op) bool { return replacedPath(o) == path && o.Base != "" })
+		i := slices.IndexFunc(ops, func(o op.Op) bool { return replacedPath(o) == path && o.Base != "" })
 		if i >= 0 {
 			c.Before = r.content(ops[i].Base)
 			c.Base = c.Before
@@ -211,7 +211,7 @@ func (r Rest) changeOf(name, path string, f op.JournalFile) Change {
 
 // mayHaveWritten reports whether an Op may have replaced the file before it was edited. An Op of the
 // last step may have refused to do so.
-func (r Rest) mayHaveWritten(o node.Op, c Change) bool {
+func (r Rest) mayHaveWritten(o op.Op, c Change) bool {
 	isOfLastStep := c.Path != node.ConfPath && slices.Contains(r.Plan.Steps[r.Last].Do.Ops, o)
 	if !isOfLastStep || !isText(c.Now) {
 		return true
@@ -225,8 +225,8 @@ func (r Rest) mayHaveWritten(o node.Op, c Change) bool {
 }
 
 // installs reports whether an Op puts its Blob in place.
-func installs(o node.Op) bool {
-	kinds := []node.OpKind{
+func installs(o op.Op) bool {
+	kinds := []op.Kind{
 		op.KindPutFile, op.KindSwapFile, op.KindRollBackFile,
 		op.KindKeepNetwork, op.KindShareFile, op.KindPublishConf,
 	}
@@ -325,13 +325,13 @@ func (c *reconciling) addBlob(text []byte) string {
 
 // rewriteFor replaces each remaining Op for one file on one node. An Op for all nodes is split into one
 // Op per node.
-func (c *reconciling) rewriteFor(name, path string, rewrite func(node.Op) []node.Op) {
+func (c *reconciling) rewriteFor(name, path string, rewrite func(op.Op) []op.Op) {
 	for _, act := range c.acts(c.result.Plan) {
 		if len(opsOn(*act, name, path)) == 0 {
 			continue
 		}
 
-		var ops []node.Op
+		var ops []op.Op
 		for _, o := range act.Ops {
 			isForAll := o.Node == ""
 			isForNode := isForAll || o.Node == name

@@ -55,7 +55,7 @@ func TestAnEditOfALineThatIsYetToBeRemovedIsAConflict(t *testing.T) {
 	} {
 		p := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}, Seen: map[string]node.Seen{"n1": {Version: 1}}}
 		before := contentOf("10.0.0.2 n2\n" + kept)
-		put := node.Op{Kind: op.KindPutFile, Path: path, Base: p.AddBlob(before.Text), Blob: p.AddBlob([]byte(kept))}
+		put := op.Op{Kind: op.KindPutFile, Path: path, Base: p.AddBlob(before.Text), Blob: p.AddBlob([]byte(kept))}
 		p.Steps = []node.Step{{ID: "unhost", Do: node.ActOn(p.NodeNames(), put)}}
 		files := map[string]op.JournalFiles{"n1": {path: {Now: contentOf(now), Before: before}}}
 

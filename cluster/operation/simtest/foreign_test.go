@@ -82,7 +82,7 @@ func TestAnUndoTakesOnlyItsOwnChangeOutOfAFile(t *testing.T) {
 			m, on := w.Machine("n1"), []string{"n1"}
 			m.SetFile(tt.path, tt.before)
 			p := &node.Plan{Nodes: []node.PlanNode{{Name: "n1"}}}
-			put := node.Op{Kind: op.KindPutFile, Path: tt.path, Blob: p.AddBlob([]byte(tt.ours)), Mode: "0600"}
+			put := op.Op{Kind: op.KindPutFile, Path: tt.path, Blob: p.AddBlob([]byte(tt.ours)), Mode: "0600"}
 			p.Steps = []node.Step{
 				{ID: "put", Do: node.ActOn(on, put), Undo: []node.Act{node.ActOn(on, op.RestoreFile(tt.path))}},
 				{ID: "next", Do: node.ActOn(on, op.StopUnit("corosync"))},

@@ -21,7 +21,7 @@ type guestNode struct {
 	returned *[]string
 }
 
-func (n guestNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n guestNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	for _, o := range ops {
 		switch {
 		case o.Kind == op.KindRunGuests:

@@ -53,8 +53,8 @@ func stopAllUnits(w *clustertest.World, names ...string) {
 func cutOff(w *clustertest.World, name string) { w.Machine(name).Plug(false, 0, 1) }
 
 // whenN2Does calls happen before n2 carries out the first operation of a kind, which fails with its result.
-func whenN2Does(w *clustertest.World, kind node.OpKind, happen func() error) {
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+func whenN2Does(w *clustertest.World, kind op.Kind, happen func() error) {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind != kind {
 			return nil
 		}
@@ -125,7 +125,7 @@ func TestARollbackThatRestartsCorosyncStartsPacemakerOnlyIfTheNodeJoins(t *testi
 			}
 			return errors.New("it broke")
 		})
-		step := node.Step{ID: "change", What: "change n2", Do: node.ActOn(n2, node.Op{Kind: op.KindRetransmitAtOnce})}
+		step := node.Step{ID: "change", What: "change n2", Do: node.ActOn(n2, op.Op{Kind: op.KindRetransmitAtOnce})}
 		step.Undo = []node.Act{node.ActOn(n2, op.RestartAfter("change", "corosync"))}
 		err := w.CarryOut(t, planOf(w, step))
 		_, isUndone := errors.AsType[*operation.UndoneError](err)

@@ -94,7 +94,7 @@ func TestARollbackLooksAtPacemaker(t *testing.T) {
 		p.Pacemaker = stored.Pacemaker
 	}
 	withMaintenance := func(p *node.Plan) {
-		p.Steps = append(p.Steps, node.Step{ID: "maintain", Do: node.ActOn(all3, node.Op{Kind: op.KindSetMaintenance, Name: "on"})})
+		p.Steps = append(p.Steps, node.Step{ID: "maintain", Do: node.ActOn(all3, op.Op{Kind: op.KindSetMaintenance, Name: "on"})})
 	}
 	for _, c := range []struct {
 		name   string

@@ -94,7 +94,7 @@ func TestARollbackSaysThatItHasLoadedAnEarlierEdit(t *testing.T) {
 	clustertest.Replacing(w, "totem {", "totem {\n\tmax_messages: 20", "n1", "n2", "n3")
 	p := planLongerToken(t, w)
 	for _, name := range p.NodeNames() {
-		w.Machine(name).Fail = func(n node.Note, o node.Op) error {
+		w.Machine(name).Fail = func(n node.Note, o op.Op) error {
 			if n.Phase == node.Doing && o.Kind == op.KindReloadConf {
 				return errors.New("it broke")
 			}
@@ -130,7 +130,7 @@ func TestAnOperationOfAnOlderVersionIsUndone(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	p := planLongerToken(t, w)
 	dropBaselines(p)
-	w.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+	w.Machine("n1").Fail = func(n node.Note, o op.Op) error {
 		if n.Phase == node.Undoing || o.Kind == op.KindReloadConf {
 			return errors.New("it broke")
 		}
@@ -162,7 +162,7 @@ func TestARollbackThatTimesOutStaysOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		p := planLongerToken(t, w)
-		w.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+		w.Machine("n1").Fail = func(n node.Note, o op.Op) error {
 			if n.Phase == node.Doing && o.Kind == op.KindReloadConf {
 				return errors.New("it broke")
 			}
@@ -186,7 +186,7 @@ type stallingNode struct {
 	isStalled bool
 }
 
-func (n *stallingNode) Do(ctx context.Context, o string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n *stallingNode) Do(ctx context.Context, o string, note node.Note, ops []op.Op, limit time.Duration) error {
 	n.isStalled = n.isStalled || note.Phase == node.Undoing && ops[0].Kind == op.KindPutFile
 	return n.Node.Do(ctx, o, note, ops, limit)
 }
@@ -215,7 +215,7 @@ func (muteNode) Votes(context.Context) (quorum.Status, error) { return quorum.St
 func TestNoReloadWhileTheVotesOfAMemberAreUnknown(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
 	p := planLongerToken(t, w)
-	w.Machine("n1").Fail = func(n node.Note, o node.Op) error {
+	w.Machine("n1").Fail = func(n node.Note, o op.Op) error {
 		if n.Phase == node.Doing && o.Kind == op.KindReloadConf {
 			t.Error("it has reloaded")
 		}

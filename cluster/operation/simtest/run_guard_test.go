@@ -45,7 +45,7 @@ func TestAGuardRefusesAnActThatIsUnsafeByNow(t *testing.T) {
 	}{
 		{
 			name:    "a reload that needs votes of which the others have not heard yet",
-			act:     node.Act{Conf: "four votes for n1", Ops: []node.Op{op.ReloadConf()}},
+			act:     node.Act{Conf: "four votes for n1", Ops: []op.Op{op.ReloadConf()}},
 			refusal: "reloading corosync now would cause a loss of quorum",
 		},
 		{
@@ -67,7 +67,7 @@ func TestAGuardRefusesAnActThatIsUnsafeByNow(t *testing.T) {
 				guarded := node.Step{ID: "guarded", What: "guarded", Class: node.ClassStart, Do: tt.act}
 				guarded.Do.Nodes = all3
 				if guarded.Do.Ops == nil {
-					guarded.Do.Ops = []node.Op{op.StartUnit("corosync")}
+					guarded.Do.Ops = []op.Op{op.StartUnit("corosync")}
 				}
 				plan := planOf(w, idleStep("first", "n2"), guarded)
 				plan.Blobs = map[string][]byte{"four votes for n1": confOf(4, 1, 1)}
@@ -99,7 +99,7 @@ type observedNode struct {
 	report func(node.Note)
 }
 
-func (n observedNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n observedNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	defer n.report(note)
 	return n.Node.Do(ctx, id, note, ops, limit)
 }

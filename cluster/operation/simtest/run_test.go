@@ -14,6 +14,7 @@ import (
 
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
@@ -66,14 +67,14 @@ func TestAFailureAnywhereIsTakenBackEverywhere(t *testing.T) {
 	_, p, _ := createIn(t)
 	for _, victim := range []string{"n1", "n2", "n3"} {
 		for _, step := range p.Steps {
-			for i, op := range step.Do.Ops {
+			for i, opened := range step.Do.Ops {
 				if !slices.Contains(step.Do.Nodes, victim) {
 					continue
 				}
-				t.Run(fmt.Sprintf("%s of %s on %s", op.Kind, step.ID, victim), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s of %s on %s", opened.Kind, step.ID, victim), func(t *testing.T) {
 					w, p, x := createIn(t)
 					before := w.State()
-					w.Machine(victim).Fail = func(n node.Note, o node.Op) error {
+					w.Machine(victim).Fail = func(n node.Note, o op.Op) error {
 						if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
 							return errors.New("it broke")
 						}
@@ -114,7 +115,7 @@ func TestAMembershipThatDoesNotFormIsTakenBack(t *testing.T) {
 func TestAJournalThatCannotBeWrittenChangesNothing(t *testing.T) {
 	w, p, x := createIn(t)
 	before := w.State()
-	w.Machine("n2").Fail = func(n node.Note, _ node.Op) error {
+	w.Machine("n2").Fail = func(n node.Note, _ op.Op) error {
 		if n == (node.Note{}) {
 			return errors.New("no space left")
 		}
@@ -158,7 +159,7 @@ func TestAnInterruptedRunIsTakenBack(t *testing.T) {
 			w, p, x := createIn(t)
 			before := w.State()
 			ctx, cancel := context.WithCancelCause(t.Context())
-			w.Machine(step.Do.Nodes[0]).Fail = func(n node.Note, _ node.Op) error {
+			w.Machine(step.Do.Nodes[0]).Fail = func(n node.Note, _ op.Op) error {
 				if n.Step == step.ID && n.Phase == node.Doing {
 					cancel(errors.New("ctrl-c"))
 				}

@@ -145,7 +145,7 @@ func (n stageNode) LookAtPacemaker(ctx context.Context, _ string) (node.Pacemake
 	return node.PacemakerLook{Unit: node.Unit{Active: "active"}, State: f.Pacemaker, IsIdle: f.Pacemaker.Activity() == ""}, nil
 }
 
-func (n stageNode) Do(_ context.Context, _ string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n stageNode) Do(_ context.Context, _ string, note node.Note, ops []op.Op, limit time.Duration) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.began.IsZero() {
@@ -260,7 +260,7 @@ func (s *stage) play(t *testing.T, steps []node.Step, ending string, objection e
 	s.end(t, &x, operation.Operations(facts)[0], ending, s.nodes())
 }
 
-func stepOn(name string, do node.Op, undo ...node.Act) node.Step {
+func stepOn(name string, do op.Op, undo ...node.Act) node.Step {
 	id := strings.ReplaceAll(string(do.Kind), "_", "-")
 	return node.Step{ID: id, What: id, Class: node.ClassPrepare, Do: node.ActOn([]string{name}, do), Undo: undo}
 }
@@ -311,7 +311,7 @@ func TestDrainsWithEveryFailureAndObjection(t *testing.T) {
 		&risk.NoSuccessorError{Until: "db can be promoted", Err: refusal},
 	}
 	guests := []string{"vm:101"}
-	migrate := func(to string, way op.Way) node.Op {
+	migrate := func(to string, way op.Way) op.Op {
 		return op.MigrateGuests(op.Migration{Way: way, Parallel: 1, Moves: []op.Move{{Guest: guests[0], To: to}}})
 	}
 	steps := []node.Step{

@@ -52,7 +52,7 @@ type storyNode struct {
 	story *arrivalStory
 }
 
-func (n storyNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n storyNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	n.story.mu.Lock()
 	if note.Step == "arrive" {
 		n.story.arrivedAt = time.Now()
@@ -65,7 +65,7 @@ func (n storyNode) Do(ctx context.Context, id string, note node.Note, ops []node
 }
 
 // runArrival runs a plan that consists of one Op on n1, and has no wait of its own.
-func runArrival(t *testing.T, o node.Op, movesNothing bool, story *arrivalStory) ([]string, error) {
+func runArrival(t *testing.T, o op.Op, movesNothing bool, story *arrivalStory) ([]string, error) {
 	t.Helper()
 	w := clustertest.WithPacemaker(t, 3, 3)
 	v := w.View(t)
@@ -98,7 +98,7 @@ func failFatallyOnN1(s *crm.State) {
 }
 
 func TestAServiceThatFailsOnAnArrivingNodeIsBroughtBack(t *testing.T) {
-	for name, o := range map[string]node.Op{"start": op.StartUnit("pacemaker"), "undrain": op.Undrain(op.ByAnybody)} {
+	for name, o := range map[string]op.Op{"start": op.StartUnit("pacemaker"), "undrain": op.Undrain(op.ByAnybody)} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				story := &arrivalStory{onArrival: failFatallyOnN1}

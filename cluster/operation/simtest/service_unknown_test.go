@@ -101,7 +101,7 @@ func (n haStoryNode) Facts(ctx context.Context, names []string) (*node.Facts, er
 	return f, nil
 }
 
-func (n haStoryNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n haStoryNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	if slices.Contains(ops, op.Drain()) {
 		n.story.isDrained = true
 	}

@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/quorum"
 	"clusterctl/test/clustertest"
@@ -80,7 +81,7 @@ func (n illNode) shows() symptom {
 	return symptom{}
 }
 
-func (n illNode) Do(ctx context.Context, id string, note node.Note, ops []node.Op, limit time.Duration) error {
+func (n illNode) Do(ctx context.Context, id string, note node.Note, ops []op.Op, limit time.Duration) error {
 	n.add("sent", fmt.Sprint(note.Phase, " within ", limit))
 	if note == (node.Note{Phase: node.Doing, Step: n.step}) {
 		n.hasBegun.Store(true)

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
@@ -92,7 +93,7 @@ func TestAMemberThatDiesForGoodDoesNotBlockTheCluster(t *testing.T) {
 					when = strings.Replace(step.ID, "reload", "swap", 1)
 				}
 				for _, b := range w.Machines() {
-					b.Fail = func(n node.Note, _ node.Op) error {
+					b.Fail = func(n node.Note, _ op.Op) error {
 						if n == (node.Note{Phase: node.Doing, Step: when}) && b.Name() != "n2" && !w.Machine("n2").Deaf {
 							w.Die("n2")
 						}
@@ -178,7 +179,7 @@ func TestANodeThatMissedTheEndHearsOfIt(t *testing.T) {
 	}
 	last := p.Steps[len(p.Steps)-1]
 	n1 := w.Machine("n1")
-	n1.Fail = func(n node.Note, o node.Op) error { return nil }
+	n1.Fail = func(n node.Note, o op.Op) error { return nil }
 	n1.MissEnd = true
 	if last.Do.Nodes[0] != "n1" {
 		t.Fatalf("last step: %+v", last)

@@ -66,7 +66,7 @@ func (c *Comparison) guessBaseline(was, is node.Seen) *node.Baseline {
 
 // reinstalls reports whether the rollback installs the file with this hash.
 func (c *Comparison) reinstalls(hash string) bool {
-	puts := func(o node.Op) bool { return op.Means(op.InstallsFile, o) && o.Blob == hash }
+	puts := func(o op.Op) bool { return op.Means(op.InstallsFile, o) && o.Blob == hash }
 	return slices.ContainsFunc(node.OpsOf(c.Plan.UndoActs()), puts)
 }
 

@@ -21,7 +21,7 @@ func healthy(id node.ID) node.Seen {
 
 func TestStatesAreCompared(t *testing.T) {
 	both := []string{"n1", "n2"}
-	trial := []node.Step{{Do: node.ActOn(both, node.Op{Kind: op.KindTryNetwork})}}
+	trial := []node.Step{{Do: node.ActOn(both, op.Op{Kind: op.KindTryNetwork})}}
 	dropsDevice := []node.Step{{Do: node.ActOn(both, op.StopUnit("corosync-qdevice")), CommitPoint: "the device is gone"}, {}}
 	for _, c := range []struct {
 		name   string

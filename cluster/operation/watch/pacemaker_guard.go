@@ -84,7 +84,7 @@ func (w *Watch) MayFenceAtStart(ctx context.Context) bool {
 	return !slices.ContainsFunc(facts, runsWithQuorum) && !node.IsFencingDisabled(facts)
 }
 
-func startsPacemaker(o node.Op) bool { return op.Means(op.StartsPacemaker, o) }
+func startsPacemaker(o op.Op) bool { return op.Means(op.StartsPacemaker, o) }
 
 func withAct(step node.Step, act node.Act) node.Step {
 	step.Do = act
@@ -111,7 +111,7 @@ func (g pacemakerGuard) sendAct(
 	}
 
 	guarded := lists.Filter(rest.Nodes, func(name string) bool {
-		return slices.ContainsFunc(rest.OpsFor(name), func(o node.Op) bool { return needsGuard(g.Entry.Plan, name, o) })
+		return slices.ContainsFunc(rest.OpsFor(name), func(o op.Op) bool { return needsGuard(g.Entry.Plan, name, o) })
 	})
 	refusals, lost := g.awaitJoined(ctx, guarded)
 
@@ -125,7 +125,7 @@ func (g pacemakerGuard) sendAct(
 
 // needsGuard reports whether an operation may start Pacemaker on a node of a cluster. A rollback also
 // starts it again on machines that ran by themselves, as Debian installs them.
-func needsGuard(plan *node.Plan, name string, o node.Op) bool {
+func needsGuard(plan *node.Plan, name string, o op.Op) bool {
 	was, isKnown := plan.Seen[name]
 	switch {
 	case !startsPacemaker(o):
@@ -298,6 +298,6 @@ func missesUnplannedMembers(plan *node.Plan, name string, now quorum.Status) boo
 }
 
 // withoutPacemaker returns the operations that are left for a node on which Pacemaker must not start.
-func withoutPacemaker(ops []node.Op) []node.Op {
+func withoutPacemaker(ops []op.Op) []op.Op {
 	return op.Without(ops, op.StartsPacemaker|op.NeedsPacemaker)
 }

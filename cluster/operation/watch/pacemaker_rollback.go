@@ -67,7 +67,7 @@ func (p *pacemaker) awaitSuccessor(ctx context.Context, act node.Act) error {
 }
 
 // notePacemakerRestart records a node for takeRestart if ops restart a unit while Pacemaker runs.
-func (p *pacemaker) notePacemakerRestart(ctx context.Context, name string, ops []node.Op) {
+func (p *pacemaker) notePacemakerRestart(ctx context.Context, name string, ops []op.Op) {
 	if op.Means(op.RestartsUnit, ops...) && p.runsPacemaker(ctx, name) {
 		p.restarted.Store(name, true)
 	}
@@ -82,7 +82,7 @@ func (p *pacemaker) takeRestart() node.Act {
 			nodes = append(nodes, name)
 		}
 	}
-	return node.Act{Nodes: nodes, Ops: []node.Op{op.StartUnit("pacemaker")}, Soft: true}
+	return node.Act{Nodes: nodes, Ops: []op.Op{op.StartUnit("pacemaker")}, Soft: true}
 }
 
 // pacemakerActID returns the name in the journal for the stop and the start of Pacemaker around an act.
@@ -90,7 +90,7 @@ func pacemakerActID(id string) string { return id + "-pacemaker" }
 
 // withoutForbiddenStarts removes all starts on a fenced node, and the Ops that start or need Pacemaker
 // on a node that has not joined the others.
-func (p *pacemaker) withoutForbiddenStarts(name string, ops []node.Op) []node.Op {
+func (p *pacemaker) withoutForbiddenStarts(name string, ops []op.Op) []op.Op {
 	if p.isFenced(name) {
 		ops = op.WithoutStarts(ops)
 	}

@@ -172,7 +172,7 @@ func (w *idleWait) judgeIdleState(state *crm.State, down []string) (isOver bool,
 
 // awaitPacemakerFor does the waiting for ops that begin with op.AwaitIdle. The Op is sent afterwards,
 // so its note in the journal means that Pacemaker was idle.
-func (p *pacemaker) awaitPacemakerFor(ctx context.Context, n node.Node, ops []node.Op, limit time.Duration) error {
+func (p *pacemaker) awaitPacemakerFor(ctx context.Context, n node.Node, ops []op.Op, limit time.Duration) error {
 	beginsWithWait := len(ops) > 0 && op.Means(op.AwaitsIdle, ops[0])
 	if !beginsWithWait {
 		return nil

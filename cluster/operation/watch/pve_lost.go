@@ -17,10 +17,10 @@ const lastDialLimit = 3 * time.Second
 
 // checkNodesDown sends the step in which the members look for lost nodes, and meanwhile looks for them from this machine.
 func (v *pve) checkNodesDown(ctx context.Context, step node.Step, next Sender) error {
-	checks := lists.Filter(step.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindCheckNodeDown })
+	checks := lists.Filter(step.Do.Ops, func(o op.Op) bool { return o.Kind == op.KindCheckNodeDown })
 	dialed := make(chan error, 1)
 	go func() {
-		dialed <- node.Each(checks, func(o node.Op) error { return v.checkSilent(ctx, op.LostNodeOf(o)) })
+		dialed <- node.Each(checks, func(o op.Op) error { return v.checkSilent(ctx, op.LostNodeOf(o)) })
 	}()
 
 	err := next.Send(ctx, step)

@@ -64,7 +64,7 @@ func (v *pve) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 
 	v.unreturnedGuests = append(v.unreturnedGuests, lists.Without(unsafe.Guests, v.unreturnedGuests)...)
 	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(unsafe.Guests, m.Guest) })
-	act.Ops = []node.Op{op.MigrateGuests(back)}
+	act.Ops = []op.Op{op.MigrateGuests(back)}
 	return act, nil
 }
 

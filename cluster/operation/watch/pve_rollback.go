@@ -21,7 +21,7 @@ func IsNeedlessUndo(act node.Act, following []node.Act, hasNotBegun func(stepID 
 	if !act.HasOp(op.KindAwaitTasks) || len(following) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(following[0].Ops, func(o node.Op) bool {
+	return slices.ContainsFunc(following[0].Ops, func(o op.Op) bool {
 		return o.Kind == op.KindRestartUnit && hasNotBegun(op.RequiredStepOf(o))
 	})
 }
@@ -36,7 +36,7 @@ func AdaptUndo(act node.Act, seen session.Snapshot) node.Act {
 	if op.Means(op.NeedsQuorum, act.Ops...) && !op.Means(op.MustSucceed, act.Ops...) && !hasQuorum {
 		act.Soft = true // conf sync repeats the write later
 	}
-	if act.One && slices.ContainsFunc(act.Ops, node.Op.WritesToPVE) && hasQuorum {
+	if act.One && slices.ContainsFunc(act.Ops, op.Op.WritesToPVE) && hasQuorum {
 		writable := lists.Filter(seen.GroupByMembership(act.Nodes), func(nodes []string) bool { return seen.HasQuorum(nodes...) })
 		act.Nodes = slices.Concat(writable...)
 	}

@@ -35,7 +35,7 @@ type recovery struct {
 	findings         problem.Problems // for the end of the message
 	lost             problem.Problems // for its beginning: what stays down, and is not a watched service
 	keepsNodeDrained bool             // a node must stay drained, which also rules out a rollback
-	tried            []node.Op        // the repairs that were already sent
+	tried            []op.Op          // the repairs that were already sent
 }
 
 func (w *Watch) newRecovery(ctx context.Context) *recovery {

@@ -90,7 +90,7 @@ func (o Interrupted) CountStaleGuards() int {
 		return len(before)
 	case o.Found.isTryingNetwork: // a wait would use up the time for the confirmation
 		return 0
-	case checksGuests(step), keepsHAOff(step), slices.ContainsFunc(step.Do.Ops, node.Op.BeginsTrial):
+	case checksGuests(step), keepsHAOff(step), slices.ContainsFunc(step.Do.Ops, op.Op.BeginsTrial):
 		return countAtEnd(before, GuardsNextStep)
 	case (stopsUnit || op.Means(op.InstallsUpdates, step.Do.Ops...)) && o.mayHaveRunningNode(step):
 		return countAtEnd(before, GuardsNextStep)
@@ -142,7 +142,7 @@ func stopsAllGuests(s node.Step) bool {
 }
 
 func stopsCorosync(s node.Step) bool {
-	return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == "corosync" })
+	return slices.ContainsFunc(s.Do.Ops, func(o op.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == "corosync" })
 }
 
 func powersOff(s node.Step) bool { return s.Do.HasOp(op.KindPowerOff) }

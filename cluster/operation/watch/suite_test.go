@@ -31,7 +31,7 @@ const (
 
 // backend has what the tests need to know of a workload.
 type backend struct {
-	leave, await, undo node.Op
+	leave, await, undo op.Op
 	ifDown, ifUnknown  problem.Code
 	// show puts the condition into the facts of a node, or returns it as the result of await.
 	show func(f *node.Facts, c condition) error
@@ -96,7 +96,7 @@ func (m *machine) Facts(context.Context, []string) (*node.Facts, error) {
 	return f, nil
 }
 
-func (m *machine) Do(_ context.Context, _ string, _ node.Note, ops []node.Op, _ time.Duration) error {
+func (m *machine) Do(_ context.Context, _ string, _ node.Note, ops []op.Op, _ time.Duration) error {
 	switch {
 	case slices.Contains(ops, m.leave):
 		m.leftAt = time.Now()
@@ -136,7 +136,7 @@ func (m *machine) Close() error                                           { retu
 // takeOut runs the plan, with more steps at its end.
 func (m *machine) takeOut(ctx context.Context, more ...node.Step) error {
 	n1 := []string{"n1"}
-	undo := node.Act{Nodes: n1, Ops: []node.Op{m.undo}, Soft: true}
+	undo := node.Act{Nodes: n1, Ops: []op.Op{m.undo}, Soft: true}
 	plan := &node.Plan{
 		Nodes:   []node.PlanNode{{Name: "n1"}},
 		Seen:    map[string]node.Seen{"n1": {Baseline: &node.Baseline{IsInCluster: true, ID: 1}}},

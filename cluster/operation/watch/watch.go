@@ -98,7 +98,7 @@ func (w *Watch) Send(ctx context.Context, step node.Step, via Sender) error {
 
 // BeforeOps returns those of the Ops that a node may run. It first waits for the cluster manager, if they ask for that.
 // Only a rollback leaves any out: it starts nothing on a fenced node, and no Pacemaker on one that has not joined.
-func (w *Watch) BeforeOps(ctx context.Context, n node.Node, phase node.Phase, ops []node.Op, limit time.Duration) ([]node.Op, error) {
+func (w *Watch) BeforeOps(ctx context.Context, n node.Node, phase node.Phase, ops []op.Op, limit time.Duration) ([]op.Op, error) {
 	p := w.pacemaker
 	if phase == node.Undoing {
 		ops = p.withoutForbiddenStarts(n.Name(), ops)

@@ -46,7 +46,7 @@ func (c *Cluster) LastQuorumStopped(p *node.Plan, acts ...node.Act) []string {
 
 // ChangesVotes reports whether an act changes votes or membership. Even a stop can give quorum, by leaving a tie.
 func ChangesVotes(act node.Act) bool {
-	changesVotes := func(o node.Op) bool {
+	changesVotes := func(o op.Op) bool {
 		return !slices.Contains([]op.Effect{op.NoEffect, op.ReplacesConf, op.RemovesConf}, op.EffectOf(o, true))
 	}
 	return len(act.Nodes) > 0 && slices.ContainsFunc(act.Ops, changesVotes)

@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/cluster/votes/votequorum"
+	"clusterctl/quorum"
 )
 
 // describe returns a text such as "n2 beside n1 if unjoined" for each witness, sorted and joined by semicolons.
@@ -144,7 +145,7 @@ func TestWhoLosesQuorum(t *testing.T) {
 		{"a reload stays in its partition", "1 1 1", "n1 n2 | n3", acts{put("n1 n2 n3", "1 1 1 1"), reload("n3")}, ""},
 		{"a reload without a file fails", "1 1", "n1 n2", acts{put("n1 n2", "1 1 1 1"), on("n1 n2", op.MoveAside(node.ConfPath)), reload("n1")}, ""},
 		{"a reload can make an old corosync wait", "1 1 with " + twoNode, "n1 | stopped n2",
-			acts{{Nodes: []string{"n1"}, Ops: []node.Op{op.ReloadConf()}, Waits: true}}, "n1"},
+			acts{{Nodes: []string{"n1"}, Ops: []op.Op{op.ReloadConf()}, Waits: true}}, "n1"},
 		{"a lone node dips when it gives up votes", "2 1", "n1 | stopped n2", acts{put("n1", "1"), reload("n1")}, "n1 briefly unavoidably"},
 
 		{"votes given at run time count", "1 1", "n1 n2", acts{on("n1", op.GiveVotes(1, 2)), stop("n2")}, ""},
@@ -222,7 +223,7 @@ func TestAWitnessNamesItsStepAndItsVotes(t *testing.T) {
 			if len(found) != 1 {
 				t.Fatalf("got %q, want one loss", describe(found))
 			}
-			w, tally := found[0], votequorum.Tally{Votes: 1, Expected: 2, Quorum: 2}
+			w, tally := found[0], quorum.Tally{Votes: 1, Expected: 2, Quorum: 2}
 			if w.Step != "second" || w.Act != 1 || w.Tally != tally || w.IsGuarded != c.isGuarded || len(w.Starting) > 0 {
 				t.Errorf("got %+v", w)
 			}

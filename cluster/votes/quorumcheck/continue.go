@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
+	"clusterctl/quorum"
 )
 
 // This file has the questions of a planner that is in the middle of a plan.
@@ -116,28 +117,28 @@ func typicalMembers(states []votequorum.State, members []node.ID) []node.ID {
 }
 
 // WorstTally returns the votes that nodes count in the worst of the states. There must be a state and a node.
-func WorstTally(states []votequorum.State, ids []node.ID) votequorum.Tally {
-	var tallies []votequorum.Tally
+func WorstTally(states []votequorum.State, ids []node.ID) quorum.Tally {
+	var tallies []quorum.Tally
 	for _, s := range states {
 		if i := slices.IndexFunc(ids, func(id node.ID) bool { return !s.IsQuorate(id) }); i >= 0 {
 			return s.Tally(ids[i])
 		}
 		tallies = append(tallies, s.Tally(ids[0]))
 	}
-	return slices.MinFunc(tallies, func(a, b votequorum.Tally) int { return cmp.Compare(a.Votes-a.Quorum, b.Votes-b.Quorum) })
+	return slices.MinFunc(tallies, func(a, b quorum.Tally) int { return cmp.Compare(a.Votes-a.Quorum, b.Votes-b.Quorum) })
 }
 
 // TallyWithout returns the votes that are left in a partition when some nodes stop, in the worst order. If they cost quorum
 // even for a moment, it returns the votes of that moment.
-func (c *Cluster) TallyWithout(partition, stopping []string) votequorum.Tally {
+func (c *Cluster) TallyWithout(partition, stopping []string) quorum.Tally {
 	members := lists.Filter(c.IDsOf(partition), c.State.IsRunning)
 	staying := lists.Without(members, c.IDsOf(stopping))
 	switch {
 	case len(members) == 0:
-		return votequorum.Tally{}
+		return quorum.Tally{}
 	case len(staying) == 0:
 		now := c.State.Tally(members[0])
-		return votequorum.Tally{Expected: now.Expected, Quorum: now.Quorum}
+		return quorum.Tally{Expected: now.Expected, Quorum: now.Quorum}
 	}
 
 	isAffected := len(staying) < len(members)

@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/cluster/votes/votequorum"
+	"clusterctl/quorum"
 )
 
 func TestContinueBeginsWhereEarlierActsEnded(t *testing.T) {
@@ -77,16 +78,16 @@ func TestALargeChangeOfVotesHasDisjointQuorums(t *testing.T) {
 func TestTallyWithout(t *testing.T) {
 	for _, c := range []struct {
 		name, conf, layout, stopping string
-		want                         votequorum.Tally
+		want                         quorum.Tally
 	}{
-		{"a vote to spare", "1 1 1", "n1 n2 n3", "n3", votequorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true}},
-		{"none to spare", "1 1 1", "n1 n2 n3", "n2 n3", votequorum.Tally{Votes: 1, Expected: 3, Quorum: 2}},
-		{"nobody stays", "1 1 1", "n1 n2 n3", "n1 n2 n3", votequorum.Tally{Expected: 3, Quorum: 2}},
-		{"another partition", "1 1 1", "n1 n2 | n3", "n3", votequorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true}},
-		{"no partition", "1 1 1", "stopped n1 n2 n3", "n3", votequorum.Tally{}},
+		{"a vote to spare", "1 1 1", "n1 n2 n3", "n3", quorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true}},
+		{"none to spare", "1 1 1", "n1 n2 n3", "n2 n3", quorum.Tally{Votes: 1, Expected: 3, Quorum: 2}},
+		{"nobody stays", "1 1 1", "n1 n2 n3", "n1 n2 n3", quorum.Tally{Expected: 3, Quorum: 2}},
+		{"another partition", "1 1 1", "n1 n2 | n3", "n3", quorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true}},
+		{"no partition", "1 1 1", "stopped n1 n2 n3", "n3", quorum.Tally{}},
 		{
 			"the device votes", "1 1 with " + strings.Replace(ffsplit, "votes: 1, ", "", 1), "n1 n2", "n2",
-			votequorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true},
+			quorum.Tally{Votes: 2, Expected: 3, Quorum: 2, Quorate: true},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

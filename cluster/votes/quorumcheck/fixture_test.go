@@ -120,7 +120,7 @@ func observe(t *testing.T, conf, layout string) *quorumcheck.Cluster {
 	return quorumcheck.Observe(f, nodesOf(f, layout))
 }
 
-func on(names string, ops ...node.Op) node.Act {
+func on(names string, ops ...op.Op) node.Act {
 	return node.Act{Nodes: strings.Fields(names), Ops: ops}
 }
 

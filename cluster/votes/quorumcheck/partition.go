@@ -8,13 +8,14 @@ import (
 	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
+	"clusterctl/quorum"
 )
 
 // Partition is a membership, in each state that the model allows. It answers questions that need no plan.
 type Partition struct {
 	states  []votequorum.State
 	members []node.ID
-	last    votequorum.Tally // the expected and required votes to report if there are no members
+	last    quorum.Tally // the expected and required votes to report if there are no members
 }
 
 // PartitionOf returns the partition that consists of those of the nodes that are running.
@@ -49,14 +50,14 @@ func AssumePartition(conf corosyncconf.Config, members []node.Member) Partition 
 	if voting := lists.Filter(states, func(s votequorum.State) bool { return s.HasDeviceVote(ids[0]) }); len(voting) > 0 {
 		states = voting
 	}
-	return Partition{states, ids, votequorum.Tally{Expected: conf.ExpectedVotesWith(0), Quorum: votequorum.QuorumAtStart(conf)}}
+	return Partition{states, ids, quorum.Tally{Expected: conf.ExpectedVotesWith(0), Quorum: votequorum.QuorumAtStart(conf)}}
 }
 
 // standInID is the id of the node at an index of the nodelist, if the id that corosync derives for it is not known.
 func standInID(index int) node.ID { return math.MaxUint32 - node.ID(index) }
 
 // Tally returns the votes that the members count in the worst case.
-func (p Partition) Tally() votequorum.Tally {
+func (p Partition) Tally() quorum.Tally {
 	if len(p.members) == 0 {
 		return p.last
 	}
@@ -71,7 +72,7 @@ func (p Partition) then(event func(votequorum.State) []votequorum.State) Partiti
 // Without returns what is left after some members have failed at once.
 func (p Partition) Without(ids ...node.ID) Partition {
 	now := p.Tally()
-	p.last = votequorum.Tally{Expected: now.Expected, Quorum: now.Quorum}
+	p.last = quorum.Tally{Expected: now.Expected, Quorum: now.Quorum}
 	p.members = lists.Without(p.members, ids)
 	return p.withoutVotelessClients().then(func(s votequorum.State) []votequorum.State { return s.Stop(ids...) })
 }
@@ -117,7 +118,7 @@ func (p Partition) Expecting(votes int) (after Partition, isAccepted bool) {
 
 // TallyAfterStart returns the votes after nodes have started with the cluster's file and joined a partition, which may be empty.
 // The nodes that have just started can count otherwise than its members, for example if those expect fewer votes.
-func (c *Cluster) TallyAfterStart(partition []node.ID, starting []string) (onMembers, onStarted votequorum.Tally) {
+func (c *Cluster) TallyAfterStart(partition []node.ID, starting []string) (onMembers, onStarted quorum.Tally) {
 	before := c.PartitionOf(partition)
 	ids := slices.DeleteFunc(c.IDsOf(starting), c.State.IsRunning)
 	alone := c.State.Install(c.conf, ids...).Start(ids...)

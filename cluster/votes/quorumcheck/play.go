@@ -41,12 +41,12 @@ func (pl *player) playAct(states []votequorum.State, act node.Act) []votequorum.
 			}
 		}
 	}
-	hasEffect := func(o node.Op) bool { return op.EffectOf(o, true) != op.NoEffect }
+	hasEffect := func(o op.Op) bool { return op.EffectOf(o, true) != op.NoEffect }
 	if !slices.ContainsFunc(act.Ops, hasEffect) {
 		return states
 	}
 
-	isRollbackOfStart := slices.Equal(act.Ops, []node.Op{op.ResetUnit("corosync")}) // it leaves the nodes running that quorum needs
+	isRollbackOfStart := slices.Equal(act.Ops, []op.Op{op.ResetUnit("corosync")}) // it leaves the nodes running that quorum needs
 	pl.isReloading = op.HasEffect(act.Ops, op.Reloads)
 	pl.at.IsGuarded = IsGuarded(act) || isRollbackOfStart
 	return votequorum.Then(states, func(before votequorum.State) []votequorum.State {
@@ -71,7 +71,7 @@ func (pl *player) playAct(states []votequorum.State, act node.Act) []votequorum.
 }
 
 // groupByEffect groups the nodes that carry out an Op by its effect on them.
-func (pl *player) groupByEffect(act node.Act, o node.Op) [][]string {
+func (pl *player) groupByEffect(act node.Act, o op.Op) [][]string {
 	names := act.Nodes
 	if o.Node != "" {
 		names = lists.Filter(names, func(name string) bool { return name == o.Node })
@@ -82,14 +82,14 @@ func (pl *player) groupByEffect(act node.Act, o node.Op) [][]string {
 	return lists.GroupBy(names, func(name string) op.Effect { return pl.effectOn(name, o) })
 }
 
-func (pl *player) effectOn(name string, o node.Op) op.Effect {
+func (pl *player) effectOn(name string, o op.Op) op.Effect {
 	seen := pl.plan.Seen[name]
 	hasRun := o.Unit == "corosync" && seen.Active || seen.Baseline != nil && slices.Contains(seen.Baseline.Running, o.Unit)
 	return op.EffectOf(o, hasRun)
 }
 
 // playOp plays an Op on nodes on which it has the same effect.
-func (pl *player) playOp(s votequorum.State, act node.Act, o node.Op, names []string) []votequorum.State {
+func (pl *player) playOp(s votequorum.State, act node.Act, o op.Op, names []string) []votequorum.State {
 	switch effect := pl.effectOn(names[0], o); effect {
 	case op.ReplacesConf:
 		return []votequorum.State{pl.install(s, o, names)}
@@ -121,7 +121,7 @@ func (pl *player) compared(before votequorum.State, states []votequorum.State) [
 }
 
 // install gives nodes the file of an Op. A file that is known neither from the plan nor from a node stays as it is.
-func (pl *player) install(s votequorum.State, o node.Op, names []string) votequorum.State {
+func (pl *player) install(s votequorum.State, o op.Op, names []string) votequorum.State {
 	if file := pl.plannedFile(pl.plan, o.Blob); o.Blob != "" && file != nil {
 		return s.Install(file, pl.IDsOf(names)...)
 	}
@@ -154,7 +154,7 @@ func (pl *player) inEachPartition(
 }
 
 // changeVotes plays an Op that reaches the whole partition of a node.
-func (pl *player) changeVotes(s votequorum.State, act node.Act, o node.Op, via node.ID) []votequorum.State {
+func (pl *player) changeVotes(s votequorum.State, act node.Act, o op.Op, via node.ID) []votequorum.State {
 	isAccepted := true
 	switch op.EffectOf(o, true) {
 	case op.Reloads:

@@ -8,8 +8,8 @@ package quorumcheck
 import (
 	"slices"
 
-	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
+	"clusterctl/quorum"
 )
 
 // Kind is what a witness has seen.
@@ -52,8 +52,8 @@ type Witness struct {
 	Unread        []string // the nodes that it assumes to be running
 	Starting      []string // the nodes that the act starts
 
-	Tally   votequorum.Tally // as the first of Nodes counts the votes
-	IsBrief bool             // quorum returns within the same act
+	Tally   quorum.Tally // as the first of Nodes counts the votes
+	IsBrief bool         // quorum returns within the same act
 
 	// IsUnavoidable is set for a brief loss on a node that reloads alone. It counts its new votes before it lowers the quorum.
 	IsUnavoidable bool

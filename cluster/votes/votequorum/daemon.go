@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/quorum"
 )
 
 // daemon is what votequorum knows on one node. It has no node id, so that nodes in the same situation are equal.
@@ -26,8 +28,8 @@ type daemon struct {
 
 	client
 
-	dip       Tally // the first moment without quorum since State.Settled
-	hasGained bool  // see State.HasGained
+	dip       quorum.Tally // the first moment without quorum since State.Settled
+	hasGained bool         // see State.HasGained
 }
 
 // rules are the settings in force. A reload changes only some of them.
@@ -196,7 +198,7 @@ func (d *daemon) endWindow(c count) bool {
 	return isDue
 }
 
-func (d *daemon) tally(c count) Tally {
+func (d *daemon) tally(c count) quorum.Tally {
 	_, total := d.quorumFor(c, 0)
-	return Tally{Votes: total, Expected: max(d.expected, c.highestExpected), Quorum: d.needed, Quorate: d.isQuorate}
+	return quorum.Tally{Votes: total, Expected: max(d.expected, c.highestExpected), Quorum: d.needed, Quorate: d.isQuorate}
 }

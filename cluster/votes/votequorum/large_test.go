@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
+	"clusterctl/quorum"
 )
 
 // Equal nodes act as one in a round. Without special settings, the result must still be that of counting each of them.
@@ -40,9 +41,9 @@ func TestPlainNodesHaveQuorumWithAMajority(t *testing.T) {
 
 			for _, id := range all {
 				members := lists.Filter(all, func(other votequorum.ID) bool { return partitionOf[id] != 0 && partitionOf[other] == partitionOf[id] })
-				var want votequorum.Tally
+				var want quorum.Tally
 				if len(members) > 0 {
-					want = votequorum.Tally{Votes: len(members), Expected: size, Quorum: size/2 + 1, Quorate: 2*len(members) > size}
+					want = quorum.Tally{Votes: len(members), Expected: size, Quorum: size/2 + 1, Quorate: 2*len(members) > size}
 				}
 				for _, s := range states {
 					if got := s.Tally(id); got != want || !slices.Equal(s.Members(id), members) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/internal/lists"
+	"clusterctl/quorum"
 )
 
 // This file has the events that change who is a member with whom.
@@ -124,7 +125,7 @@ func (s State) synchronize(members []ID, previous map[ID][]ID) []State {
 
 	activate := func(rc *receiver) {
 		rc.recount(false)
-		if r.actors[rc.self].isQuorate && !rc.isQuorate && rc.dip == (Tally{}) {
+		if r.actors[rc.self].isQuorate && !rc.isQuorate && rc.dip == (quorum.Tally{}) {
 			rc.dip = rc.tally(rc.count())
 		}
 	}

@@ -94,7 +94,7 @@ func TestObserveKeepsTheVotesInForce(t *testing.T) {
 	report.Status.Members[1].Votes, report.Status.Highest, report.Status.Quorum = 2, 7, 4
 
 	s := votequorum.Observe([]votequorum.Report{report})
-	if got, want := s.Tally(1), (votequorum.Tally{Votes: 3, Expected: 7, Quorum: 4}); got != want || s.VotesOf(2) != 2 {
+	if got, want := s.Tally(1), (quorum.Tally{Votes: 3, Expected: 7, Quorum: 4}); got != want || s.VotesOf(2) != 2 {
 		t.Errorf("got %+v with %d votes on node 2, want %+v with 2", got, s.VotesOf(2), want)
 	}
 }

@@ -1,6 +1,10 @@
 package votequorum
 
-import "slices"
+import (
+	"slices"
+
+	"clusterctl/quorum"
+)
 
 // A round is one exchange of messages in a membership. Totem delivers them to all members in the same order. That order
 // depends on where the token is, so a round is played once with each member sending first.
@@ -188,7 +192,7 @@ func (rc *receiver) recount(mayDecrease bool) {
 	rc.notifiesClient = rc.notifiesClient || c.votes+rc.deviceVotes > rc.expected
 	isReported := !rc.round.isSync && !rc.isWaiting // are_we_quorate tells nobody that a reload has made it wait again
 	rc.recalculate(c, mayDecrease)
-	if hadQuorum && !rc.isQuorate && isReported && rc.dip == (Tally{}) {
+	if hadQuorum && !rc.isQuorate && isReported && rc.dip == (quorum.Tally{}) {
 		rc.dip = rc.tally(c)
 	}
 	rc.hasGained = rc.hasGained || !hadQuorum && rc.isQuorate && !rc.round.isSync

@@ -17,9 +17,6 @@ import (
 // ID is a corosync node id.
 type ID = uint32
 
-// Tally is the votes as one node counts them.
-type Tally = quorum.Tally
-
 // State is a cluster at one moment. Its methods never change it.
 type State struct {
 	machines      []machine // sorted by id
@@ -175,13 +172,13 @@ func (s State) HasQuorum(ids []ID) bool { return slices.ContainsFunc(ids, s.IsQu
 func (s State) HasTwoQuorums() bool { return len(lists.Filter(s.Partitions(), s.HasQuorum)) > 1 }
 
 // RestsOnTie reports whether a node with this tally has quorum only by the tie breaker.
-func RestsOnTie(t Tally) bool { return t.Quorate && t.Votes < t.Quorum }
+func RestsOnTie(t quorum.Tally) bool { return t.Quorate && t.Votes < t.Quorum }
 
 // Tally returns the votes as a node counts them. It is zero if corosync does not run there.
-func (s State) Tally(id ID) Tally {
+func (s State) Tally(id ID) quorum.Tally {
 	members := s.Members(id)
 	if members == nil {
-		return Tally{}
+		return quorum.Tally{}
 	}
 	rc := s.receiverAt(id)
 	return rc.tally(rc.count())
@@ -189,9 +186,9 @@ func (s State) Tally(id ID) Tally {
 
 // Dip returns the votes at the first moment at which a node lost quorum, even if it has regained it since.
 // It covers the events since Settled.
-func (s State) Dip(id ID) (tally Tally, hasDipped bool) {
+func (s State) Dip(id ID) (tally quorum.Tally, hasDipped bool) {
 	dip := s.machine(id).dip
-	return dip, dip != Tally{}
+	return dip, dip != quorum.Tally{}
 }
 
 // HasGained reports whether a node has got quorum in a change of votes since Settled, even if it has lost it again.
@@ -199,7 +196,7 @@ func (s State) HasGained(id ID) bool { return s.machine(id).hasGained }
 
 // Settled returns the state without its memory of dips and gains.
 func (s State) Settled() State {
-	remembers := func(m machine) bool { return m.hasGained || m.dip != Tally{} }
+	remembers := func(m machine) bool { return m.hasGained || m.dip != quorum.Tally{} }
 	if !slices.ContainsFunc(s.machines, remembers) {
 		return s
 	}
@@ -208,7 +205,7 @@ func (s State) Settled() State {
 	for _, m := range s.machines {
 		if remembers(m) {
 			own := s.edit(m.id)
-			own.dip, own.hasGained = Tally{}, false
+			own.dip, own.hasGained = quorum.Tally{}, false
 		}
 	}
 	return s

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/corosyncconf"
+	"clusterctl/quorum"
 )
 
 // newFile returns a file whose nodes have these votes. Their ids count from 1, and a node with - is not listed.
@@ -208,7 +209,7 @@ func TestWhoHasQuorum(t *testing.T) {
 }
 
 func TestHowANodeCountsTheVotes(t *testing.T) {
-	type tally = votequorum.Tally
+	type tally = quorum.Tally
 	for _, c := range []struct {
 		name, votes, settings, events string
 		want                          tally // on node 1

@@ -21,8 +21,8 @@ func HoldSteps(hosts Hosts) []node.Step {
 	}
 	return []node.Step{{
 		ID: "noout", What: "set Ceph's noout flag (cleared when all OSDs are back)", Class: node.ClassStop,
-		Do:   node.Act{Nodes: names, Ops: []node.Op{op.HoldOSDs()}, Soft: true},
-		Undo: []node.Act{{Nodes: names, Ops: []node.Op{op.ReleaseOSDs()}, Soft: true}},
+		Do:   node.Act{Nodes: names, Ops: []op.Op{op.HoldOSDs()}, Soft: true},
+		Undo: []node.Act{{Nodes: names, Ops: []op.Op{op.ReleaseOSDs()}, Soft: true}},
 	}}
 }
 
@@ -34,7 +34,7 @@ func AwaitRelease(v *view.View, names []string) []node.Step {
 	}
 	return []node.Step{{
 		ID: "osds", What: "wait for Ceph's OSDs to come up, and clear noout", Class: node.ClassStart,
-		Do: node.Act{Nodes: holders, Ops: []node.Op{op.ReleaseOSDs()}, Soft: true},
+		Do: node.Act{Nodes: holders, Ops: []op.Op{op.ReleaseOSDs()}, Soft: true},
 	}}
 }
 

@@ -25,7 +25,7 @@ type Turn struct {
 type Steps struct {
 	Ask          []node.Step // before the drain
 	BeforeReboot []node.Step
-	RebootOps    []node.Op   // before op.Reboot, in its step
+	RebootOps    []op.Op     // before op.Reboot, in its step
 	Back         []node.Step // before the node gets its work back
 }
 
@@ -41,13 +41,13 @@ func (t Turn) Steps() Steps {
 	s.BeforeReboot = set
 	if t.MayReboot && t.asker() != t.Node { // otherwise op.Reboot asks
 		again := t.step("ceph-again", node.ClassPrepare, t.asker(), "check that Ceph can tolerate rebooting "+t.Node, spare)
-		s.BeforeReboot, s.RebootOps = append(set, again), []node.Op{op.SkipCephCheck()}
+		s.BeforeReboot, s.RebootOps = append(set, again), []op.Op{op.SkipCephCheck()}
 	}
 	s.Back = slices.Concat(t.awaitDaemons(), unset, t.awaitGroups(), t.warnOfOldVersion())
 	return s
 }
 
-func (t Turn) step(id, class, on, what string, o node.Op) node.Step {
+func (t Turn) step(id, class, on, what string, o op.Op) node.Step {
 	return node.Step{ID: id + "-" + t.ID, What: what, Class: class, Do: node.ActOn([]string{on}, o)}
 }
 

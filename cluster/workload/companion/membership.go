@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve"
@@ -45,7 +46,7 @@ func BeforeJoin(ps *problem.Problems, j *view.Joining) []node.Step {
 }
 
 // JoinCluster returns the steps once corosync runs with conf on some of the new nodes.
-func JoinCluster(j *view.Joining, nodes []string, id string, conf node.PlannedFile) []node.Step {
+func JoinCluster(j *view.Joining, nodes []string, id string, conf op.File) []node.Step {
 	if j.IsUnparking {
 		return startDeviceOnNewNodes(j, nodes, id)
 	}
@@ -79,8 +80,8 @@ func LeftAfterDestroy(v *view.View, names []string) []howto.Remedy {
 
 // LeaveOps returns the operations on nodes that leave the cluster: those of stop come before corosync
 // is stopped, and those of off after its files were set aside. undo is the rollback of off.
-func LeaveOps(v *view.View) (stop, off, undo []node.Op) {
-	for _, lockOut := range []func(*view.View) (off, undo []node.Op){pve.LockOutOps, pacemaker.LockOutOps, deviceLockOutOps} {
+func LeaveOps(v *view.View) (stop, off, undo []op.Op) {
+	for _, lockOut := range []func(*view.View) (off, undo []op.Op){pve.LockOutOps, pacemaker.LockOutOps, deviceLockOutOps} {
 		do, back := lockOut(v)
 		off, undo = append(off, do...), append(undo, back...)
 	}

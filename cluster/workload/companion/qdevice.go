@@ -53,11 +53,11 @@ func startDeviceOnNewNodes(j *view.Joining, nodes []string, id string) []node.St
 
 // deviceLockOutOps sets key and certificate of a node that leaves aside. Its daemon has stopped
 // with corosync by then, at times with an error that would leave the unit failed.
-func deviceLockOutOps(v *view.View) (off, undo []node.Op) {
+func deviceLockOutOps(v *view.View) (off, undo []op.Op) {
 	if !v.HasDevice() {
 		return nil, nil
 	}
-	return []node.Op{UnregisterDevice(), op.MoveAside(node.CertificatePath)}, []node.Op{op.RestoreFile(node.CertificatePath)}
+	return []op.Op{UnregisterDevice(), op.MoveAside(node.CertificatePath)}, []op.Op{op.RestoreFile(node.CertificatePath)}
 }
 
 // checkDeviceJoin checks that new nodes can use the quorum device of the cluster.
@@ -151,7 +151,7 @@ func CertifyStep(nodes []string, clusterName string) node.Step {
 const DeviceTime = 60 * time.Second
 
 // UnregisterDevice stops the daemon of the quorum device for good.
-func UnregisterDevice() node.Op { return op.UnregisterDevice(QdeviceUnit) }
+func UnregisterDevice() op.Op { return op.UnregisterDevice(QdeviceUnit) }
 
 // CheckDevicePackage refuses a node without the daemon of a quorum device.
 func CheckDevicePackage(ps *problem.Problems, f *node.Facts) {

@@ -2,14 +2,14 @@ package companion
 
 import (
 	"clusterctl/cluster/model/view"
-	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 )
 
 // OnUnits returns the same operation for each of Units.
-func OnUnits(v *view.View, op func(unit string) node.Op) []node.Op {
-	var ops []node.Op
+func OnUnits(v *view.View, makeOp func(unit string) op.Op) []op.Op {
+	var ops []op.Op
 	for _, unit := range Units(v) {
-		ops = append(ops, op(unit))
+		ops = append(ops, makeOp(unit))
 	}
 	return ops
 }

@@ -15,7 +15,7 @@ func withStoppedPacemaker(f *node.Facts) {
 }
 
 func TestANewPacemakerClusterStartsItAndWaits(t *testing.T) {
-	for noEnable, boot := range map[bool]node.OpKind{false: op.KindEnableUnit, true: op.KindDisableUnit} {
+	for noEnable, boot := range map[bool]op.Kind{false: op.KindEnableUnit, true: op.KindDisableUnit} {
 		s := clustertest.Request("n1", "n2")
 		s.Pacemaker, s.NoEnable = true, noEnable
 		p := clustertest.PlanOf(t, s, []*node.Facts{clustertest.Machine(1, withStoppedPacemaker), clustertest.Machine(2, withStoppedPacemaker)})

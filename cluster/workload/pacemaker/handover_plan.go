@@ -30,7 +30,7 @@ type nodeFiles struct {
 	uidgid  map[string][]byte // by name
 	sbdPath string            // where its settings of sbd are; "": it gets none
 	sbd     []byte
-	sbdBoot node.OpKind // op.KindEnableUnit or op.KindDisableUnit; "": sbd is left alone
+	sbdBoot op.Kind // op.KindEnableUnit or op.KindDisableUnit; "": sbd is left alone
 
 	hasIdleSBD bool // sbd is enabled there, and does not run: see FirstSteps
 }
@@ -161,7 +161,7 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 	var do, undo node.Act
 	var whats []string
 	for _, name := range nodes {
-		add := func(what string, o node.Op, back ...node.Op) {
+		add := func(what string, o op.Op, back ...op.Op) {
 			do.Ops = append(do.Ops, o.On(name))
 			for _, b := range back {
 				undo.Ops = slices.Insert(undo.Ops, 0, b.On(name))
@@ -204,7 +204,7 @@ func (files HandoverFiles) Steps(p *node.Plan, id string, nodes []string) []node
 
 // LockOutOps sets Pacemaker's key aside. It also disables sbd, as pcs does: sbd would start with
 // the next corosync there, and could reset the machine.
-func LockOutOps(v *view.View) (off, undo []node.Op) {
+func LockOutOps(v *view.View) (off, undo []op.Op) {
 	facts := v.ReachedFacts()
 	if slices.ContainsFunc(facts, func(f *node.Facts) bool { return f.Units["pacemaker"].Loaded }) {
 		off, undo = append(off, op.MoveAside(pacemakerKeyPath)), append(undo, op.RestoreFile(pacemakerKeyPath))

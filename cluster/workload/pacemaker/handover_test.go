@@ -81,7 +81,7 @@ func planHandover(t *testing.T, w *clustertest.World, members [3]host, n4 host, 
 // plannedFile returns what a plan puts at a path, or "".
 func plannedFile(p *node.Plan, path string) string {
 	for _, s := range p.Steps {
-		if i := slices.IndexFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindPutFile && o.Path == path }); i >= 0 {
+		if i := slices.IndexFunc(s.Do.Ops, func(o op.Op) bool { return o.Kind == op.KindPutFile && o.Path == path }); i >= 0 {
 			return string(p.Blobs[s.Do.Ops[i].Blob])
 		}
 	}
@@ -236,7 +236,7 @@ func checkFailedHandover(t *testing.T, wasEnabled bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n4.Fail = func(_ node.Note, o node.Op) error {
+	n4.Fail = func(_ node.Note, o op.Op) error {
 		isSetUp := n4.Enabled("sbd") && n4.File("/etc/default/sbd") == "A=b\n" && n4.File(pacemakerKey) == secret
 		switch {
 		case o == op.StartUnit("corosync") && isSetUp:

@@ -56,8 +56,8 @@ func SetCIBAside(ps *problem.Problems, j *view.Joining) []node.Step {
 
 // DropReceivedCIB returns the operations with which the rollback of an add takes the cluster's configuration of
 // pacemaker from new nodes that had none. Alone, such a machine would fence the members and start their resources.
-func DropReceivedCIB(j *view.Joining, nodes []string) []node.Op {
-	var ops []node.Op
+func DropReceivedCIB(j *view.Joining, nodes []string) []op.Op {
+	var ops []op.Op
 	for _, name := range nodes {
 		if f := j.All.Node(name).Facts; f.Units["pacemaker"].Loaded && !bringsCIB(f) {
 			ops = append(ops, op.StopUnit(Unit).On(name), op.RestoreFile(node.CIBPath).On(name)) // a reboot may have started it

@@ -45,7 +45,7 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	if state.Maintenance {
 		return KeptResources{}, nil
 	}
-	maintain := func(isOn bool, first ...node.Op) node.Act {
+	maintain := func(isOn bool, first ...op.Op) node.Act {
 		return node.Act{Nodes: members, One: true, Ops: append(first, op.SetMaintenance(isOn))}
 	}
 	rejoined := op.AwaitIdle(crm.Wait{Nodes: newWait(v, members).Nodes, IgnoresIncidents: true, IfMaintenance: true})

@@ -56,7 +56,7 @@ func TestDLMStopsBeforeCorosync(t *testing.T) {
 }
 
 func stopsUnit(a node.Act, unit string) bool {
-	return slices.ContainsFunc(a.Ops, func(o node.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == unit })
+	return slices.ContainsFunc(a.Ops, func(o op.Op) bool { return o.Kind == op.KindStopUnit && o.Unit == unit })
 }
 
 // warnsOf reports whether a plan has a warning with the text.
@@ -184,7 +184,7 @@ func TestARollbackEndsMaintenanceModeWhenAllHaveJoined(t *testing.T) {
 	if err != nil || !slices.Equal(wait.Nodes, []uint32{1, 2, 3}) || !wait.IgnoresIncidents || last.Soft {
 		t.Errorf("it waits for %+v: %v", wait, err)
 	}
-	if last.Ops[1] != (node.Op{Kind: op.KindSetMaintenance, Name: "off"}) {
+	if last.Ops[1] != (op.Op{Kind: op.KindSetMaintenance, Name: "off"}) {
 		t.Errorf("it ends with %+v", last)
 	}
 }
@@ -261,7 +261,7 @@ func TestPacemakerStartsOnANewNodeWhenThatHasItsVote(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := slices.IndexFunc(p.Steps, func(s node.Step) bool {
-		return slices.ContainsFunc(s.Do.Ops, func(o node.Op) bool { return o.Kind == op.KindStartUnit && o.Unit == "pacemaker" })
+		return slices.ContainsFunc(s.Do.Ops, func(o op.Op) bool { return o.Kind == op.KindStartUnit && o.Unit == "pacemaker" })
 	})
 	if start < 0 || slices.ContainsFunc(p.Steps[start:], func(s node.Step) bool { return s.Class == node.ClassReload }) {
 		t.Errorf("pacemaker starts in step %d of %+v", start, p.Steps)

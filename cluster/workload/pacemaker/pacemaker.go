@@ -63,7 +63,7 @@ func ForgetRemoved(v *view.View, gone []corosyncconf.Node) []node.Step {
 	return forgetOn(v, lists.Filter(v.Names(), keepsCIB), gone, op.ForgetOnDisk)
 }
 
-func forgetOn(v *view.View, nodes []string, gone []corosyncconf.Node, forgetOp func(name string, id node.ID) node.Op) []node.Step {
+func forgetOn(v *view.View, nodes []string, gone []corosyncconf.Node, forgetOp func(name string, id node.ID) op.Op) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}

@@ -87,7 +87,7 @@ func TestPacemakerForgetsWhoLeaves(t *testing.T) {
 // A node that has left is out, whatever pacemaker elsewhere makes of it.
 func TestANodeLeavesAlsoWherePacemakerDoesNotForgetIt(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 4, 4)
-	w.Machine("n2").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n2").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindForgetNode {
 			return errors.New("pacemaker does not answer")
 		}
@@ -140,7 +140,7 @@ func TestAFailedChangeLeavesPacemakerAsItWas(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, step := range plan.Steps {
-			for i, op := range step.Do.Ops {
+			for i, operation := range step.Do.Ops {
 				if step.Do.Soft {
 					continue
 				}
@@ -148,13 +148,13 @@ func TestAFailedChangeLeavesPacemakerAsItWas(t *testing.T) {
 				if step.Do.One {
 					victim = step.Do.Nodes[0]
 				}
-				t.Run(fmt.Sprintf("%s: %s of %s on %s", name, op.Kind, step.ID, victim), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s: %s of %s on %s", name, operation.Kind, step.ID, victim), func(t *testing.T) {
 					w, p, err := change(t)
 					if err != nil {
 						t.Fatal(err)
 					}
 					before := state(w)
-					w.Machine(victim).Fail = func(n node.Note, o node.Op) error {
+					w.Machine(victim).Fail = func(n node.Note, o op.Op) error {
 						if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == step.Do.Ops[i] {
 							return errors.New("it broke")
 						}
@@ -175,7 +175,7 @@ func TestAFailedChangeLeavesPacemakerAsItWas(t *testing.T) {
 func TestPacemakerThatDoesNotStartInTheClusterIsLeftAsItWas(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 3, 4)
 	n4 := w.Machine("n4")
-	n4.Fail = func(_ node.Note, o node.Op) error {
+	n4.Fail = func(_ node.Note, o op.Op) error {
 		if (o.Kind == op.KindStartUnit || o.Kind == op.KindResetUnit) && o.Unit == "pacemaker" && n4.File(node.ConfPath) != clustertest.DebianDefault {
 			return errors.New("systemctl start pacemaker failed")
 		}
@@ -201,7 +201,7 @@ func TestAMachineThatHasNotBeenAddedKeepsNoConfigurationOfPacemaker(t *testing.T
 	n4 := w.Machine("n4")
 	n4.Stop("pacemaker")
 	n4.SetFile(node.CIBPath, "")
-	n4.Fail = func(_ node.Note, o node.Op) error {
+	n4.Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindAwaitPacemaker {
 			return errors.New("it broke")
 		}
@@ -307,7 +307,7 @@ func TestAddNeedsSbdWhereTheMembersRunIt(t *testing.T) {
 				t.Errorf("want %q, got %v", tt.says, err)
 			}
 			enables := func(s node.Step) bool {
-				return slices.ContainsFunc(s.Do.OpsFor("n4"), func(o node.Op) bool { return o.Kind == op.KindEnableUnit && o.Unit == "sbd" })
+				return slices.ContainsFunc(s.Do.OpsFor("n4"), func(o op.Op) bool { return o.Kind == op.KindEnableUnit && o.Unit == "sbd" })
 			}
 			if err == nil && !slices.ContainsFunc(p.Steps, enables) {
 				t.Error("the plan does not enable sbd on n4")

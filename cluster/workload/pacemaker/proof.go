@@ -62,11 +62,11 @@ func (p Proof) MonitorStep(id string) node.Step {
 func (p Proof) WatchStep() node.Step {
 	return node.Step{
 		ID: "watch", What: "wait for Pacemaker's recurring monitors to run", Class: node.ClassPrepare,
-		Do: node.Act{Nodes: p.nodes, One: true, Ops: []node.Op{op.WatchResources()}},
+		Do: node.Act{Nodes: p.nodes, One: true, Ops: []op.Op{op.WatchResources()}},
 	}
 }
 
-func (p Proof) stepOnEach(id, what string, o node.Op) node.Step {
+func (p Proof) stepOnEach(id, what string, o op.Op) node.Step {
 	return node.Step{ID: id, What: what, Class: node.ClassPrepare, Do: node.ActOn(p.nodes, o)}
 }
 
@@ -75,7 +75,7 @@ func (p Proof) RetryActs() []node.Act {
 	idle := op.AwaitIdle(crm.Wait{IgnoresIncidents: true, IfRunning: true})
 	retry := op.RetryResources(p.running)
 	return []node.Act{
-		{Nodes: p.nodes, One: true, Soft: true, Ops: []node.Op{idle}},
-		{Nodes: p.nodes, Soft: true, Ops: []node.Op{retry}},
+		{Nodes: p.nodes, One: true, Soft: true, Ops: []op.Op{idle}},
+		{Nodes: p.nodes, Soft: true, Ops: []op.Op{retry}},
 	}
 }

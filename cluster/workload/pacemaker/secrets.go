@@ -18,6 +18,6 @@ func SecretsSteps(left []*view.Node) []node.Step {
 	return []node.Step{{
 		ID: "pacemaker-secrets", Class: node.ClassPrepare,
 		What: "delete Pacemaker's authkey and pcsd's tokens on " + problem.NamesOrCount(names) + " (cannot be undone)",
-		Do:   node.Act{Nodes: names, Ops: []node.Op{op.DeletePacemakerSecrets()}, Soft: true},
+		Do:   node.Act{Nodes: names, Ops: []op.Op{op.DeletePacemakerSecrets()}, Soft: true},
 	}}
 }

@@ -18,7 +18,7 @@ func RejoinedSteps(v *view.View, id string, nodes []string) []node.Step {
 	if Contact(v) == nil {
 		return nil
 	}
-	var standby []node.Op
+	var standby []op.Op
 	for _, name := range nodes {
 		standby = append(standby, StandbyOps(v.Node(name), IsInStandby(v.Node(name)))...)
 	}
@@ -32,11 +32,11 @@ func IsInStandby(n *view.Node) bool {
 
 // StandbyOps returns the operation that puts a node into standby or takes it out, if PCMK_node_start_state has
 // decided otherwise.
-func StandbyOps(n *view.Node, isStandby bool) []node.Op {
+func StandbyOps(n *view.Node, isStandby bool) []op.Op {
 	if !HasJoined(n) {
 		return nil
 	}
-	return []node.Op{op.RestoreStandby(isStandby).On(n.Name)}
+	return []op.Op{op.RestoreStandby(isStandby).On(n.Name)}
 }
 
 // ReviveActs returns the acts with which a rollback starts Pacemaker again. The executor does so only on a node that has
@@ -45,12 +45,12 @@ func ReviveActs(v *view.View, nodes []string, isSoft bool) []node.Act {
 	if len(nodes) == 0 {
 		return nil
 	}
-	acts := []node.Act{{Nodes: nodes, Ops: []node.Op{op.StartUnitIfItRan(Unit)}, Soft: isSoft}}
+	acts := []node.Act{{Nodes: nodes, Ops: []op.Op{op.StartUnitIfItRan(Unit)}, Soft: isSoft}}
 	joined := node.Act{Soft: true}
 	for _, name := range nodes {
 		if n := v.Node(name); n.Facts.Pacemaker != nil {
 			o := op.AwaitIdle(crm.Wait{Nodes: newWait(v, []string{name}).Nodes, IgnoresIncidents: true, IfRunning: true}).On(name)
-			joined.Nodes, joined.Ops = append(joined.Nodes, name), slices.Concat(joined.Ops, []node.Op{o}, StandbyOps(n, IsInStandby(n)))
+			joined.Nodes, joined.Ops = append(joined.Nodes, name), slices.Concat(joined.Ops, []op.Op{o}, StandbyOps(n, IsInStandby(n)))
 		}
 	}
 	if len(joined.Nodes) == 0 {

@@ -46,7 +46,7 @@ func TestPacemakerStopsFirstWhereThatMayHang(t *testing.T) {
 			}
 			var got []string
 			for _, s := range p.Steps {
-				for o, verb := range map[node.Op]string{op.StopUnit("pacemaker"): "stop", op.StopIdlePacemaker(): "may kill"} {
+				for o, verb := range map[op.Op]string{op.StopUnit("pacemaker"): "stop", op.StopIdlePacemaker(): "may kill"} {
 					if slices.Contains(s.Do.Ops, o) {
 						got = append(got, verb+" "+strings.Join(s.Do.Nodes, ","))
 					}

@@ -82,14 +82,14 @@ func newWait(v *view.View, joining []string) crm.Wait {
 }
 
 // IdleOp returns the operation that waits until pacemaker has joined on nodes, and is idle. It must be the first of its act.
-func IdleOp(v *view.View, nodes []string) node.Op { return op.AwaitIdle(newWait(v, nodes)) }
+func IdleOp(v *view.View, nodes []string) op.Op { return op.AwaitIdle(newWait(v, nodes)) }
 
 // JoinStep returns the step that waits until pacemaker has joined on nodes, and is idle. It fails
 // if a resource has newly failed, or a node was fenced. The operations in then follow the wait.
-func JoinStep(v *view.View, id string, nodes []string, then ...node.Op) node.Step {
+func JoinStep(v *view.View, id string, nodes []string, then ...op.Op) node.Step {
 	return node.Step{
 		ID: id, What: "wait until Pacemaker on " + problem.NamesOrCount(nodes) + " has joined and is idle", Class: node.ClassPrepare,
-		Do: node.ActOn(nodes, append([]node.Op{IdleOp(v, nodes)}, then...)...),
+		Do: node.ActOn(nodes, append([]op.Op{IdleOp(v, nodes)}, then...)...),
 	}
 }
 
@@ -107,7 +107,7 @@ func IdleSteps(v *view.View, id, what string, gone []string) []node.Step {
 	if len(nodes) == 0 {
 		return nil
 	}
-	wait := node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.AwaitIdle(newWait(v, nil))}}
+	wait := node.Act{Nodes: nodes, One: true, Ops: []op.Op{op.AwaitIdle(newWait(v, nil))}}
 	return []node.Step{{ID: id, What: what, Class: node.ClassPrepare, Do: wait}}
 }
 
@@ -135,7 +135,7 @@ func AwaitStarted(v *view.View, nodes []string) []node.Step {
 	wait := newWait(v, nodes)
 	wait.Known = lists.AppendNew(wait.Known, startupFencings(v, nodes)...)
 	step := JoinStep(v, "joined", nodes)
-	step.Do.Ops = []node.Op{op.AwaitIdle(wait)}
+	step.Do.Ops = []op.Op{op.AwaitIdle(wait)}
 	return []node.Step{step}
 }
 

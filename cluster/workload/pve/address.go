@@ -52,7 +52,7 @@ func PlanAddresses(
 func readdressAct(v *view.View, name string, address netip.Addr) node.Act {
 	nodes := []string{name}
 	readdress := op.SetPVEAddress(address)
-	return node.ActOn(nodes, slices.Concat(ha.StopAgainOps(v, nodes), ha.WatchdogCheckOps(v), []node.Op{readdress})...)
+	return node.ActOn(nodes, slices.Concat(ha.StopAgainOps(v, nodes), ha.WatchdogCheckOps(v), []op.Op{readdress})...)
 }
 
 // addressInHosts returns the first address of a name that is not loopback, as pmxcfs does (pmxcfs.c, lookup_node_ip).

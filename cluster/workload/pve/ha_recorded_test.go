@@ -176,7 +176,7 @@ func TestTheRollbackOfAddAllowsTheGuestsOfAReinstalledNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	join := p.Steps[slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindSwitchPmxcfs) })]
-	if got := join.Undo[0].Ops[0]; got != (node.Op{Kind: op.KindCheckNoHAGuests, Name: "vm:102"}) {
+	if got := join.Undo[0].Ops[0]; got != (op.Op{Kind: op.KindCheckNoHAGuests, Name: "vm:102"}) {
 		t.Errorf("the rollback begins with %+v", got)
 	}
 }
@@ -191,7 +191,7 @@ func TestDelnodeAllowsGuestsThatOnlyAnOldCopyOfPVEHas(t *testing.T) {
 		t.Fatal(err)
 	}
 	allows := func(s node.Step) bool {
-		return slices.Contains(s.Do.Ops, node.Op{Kind: op.KindCheckNoHAGuests, Name: "vm:102"})
+		return slices.Contains(s.Do.Ops, op.Op{Kind: op.KindCheckNoHAGuests, Name: "vm:102"})
 	}
 	if !slices.ContainsFunc(p.Steps, allows) {
 		t.Error("no step allows vm:102")

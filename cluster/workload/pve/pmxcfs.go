@@ -27,7 +27,7 @@ import (
 func PublishStep(id, blob, base string, nodes []string) node.Step {
 	return node.Step{
 		ID: id, What: "write corosync.conf to /etc/pve", Class: node.ClassSwitch,
-		Do: node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.PublishConf(blob, base)}},
+		Do: node.Act{Nodes: nodes, One: true, Ops: []op.Op{op.PublishConf(blob, base)}},
 	}
 }
 
@@ -323,7 +323,7 @@ func StopOldDatabases(j *view.Joining) []node.Step {
 
 // JoinPmxcfs makes pmxcfs of new nodes that of the cluster. In a new cluster, the database
 // of the first node becomes the cluster's.
-func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf node.PlannedFile) []node.Step {
+func JoinPmxcfs(j *view.Joining, nodes []string, id string, conf op.File) []node.Step {
 	switch {
 	case !j.All.IsPVE():
 		return nil
@@ -346,7 +346,7 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 		what, how = fmt.Sprintf("use /etc/pve from %s for the whole cluster", problem.AndList(nodes)), op.JoinWithDatabase
 	}
 	var undo []node.Act
-	leave := func(nodes []string, ops ...node.Op) {
+	leave := func(nodes []string, ops ...op.Op) {
 		if len(nodes) > 0 {
 			undo = append(undo, ha.LeaveIfVacantAct(j, nodes, append(ha.StopIfInUseOps(j, nodes), ops...)...))
 		}
@@ -355,14 +355,14 @@ func joinPmxcfs(j *view.Joining, id, blob string, keeps bool, nodes []string) no
 	leave(fresh, slices.Concat(transfer.Ops(j, fresh, op.SaveOwnGuests), restorePmxcfsOps(), transfer.Ops(j, fresh, op.ReturnOwnGuests))...)
 	leave(lists.Without(nodes, fresh), op.SwitchPmxcfs(op.PmxcfsStopped)) // their own databases come back when corosync no longer runs
 	before := append(ha.StopIfInUseOps(j, nodes), transfer.Ops(j, nodes, op.CheckTransfer)...)
-	do := node.ActOn(nodes, slices.Concat(before, []node.Op{op.JoinPmxcfs(how, blob)}, transfer.Ops(j, nodes, op.CheckArrival))...)
+	do := node.ActOn(nodes, slices.Concat(before, []op.Op{op.JoinPmxcfs(how, blob)}, transfer.Ops(j, nodes, op.CheckArrival))...)
 	return node.Step{ID: id, What: what, Class: node.ClassStart, Do: do, Undo: undo}
 }
 
 // restorePmxcfsOps makes pmxcfs of a new node run with its database from before. The operation
 // may have stopped pmxcfs without having copied the database.
-func restorePmxcfsOps() []node.Op {
-	return []node.Op{op.SwitchPmxcfs(op.PmxcfsAsBefore), op.SwitchPmxcfs(op.PmxcfsRunning)}
+func restorePmxcfsOps() []op.Op {
+	return []op.Op{op.SwitchPmxcfs(op.PmxcfsAsBefore), op.SwitchPmxcfs(op.PmxcfsRunning)}
 }
 
 // AwaitWritable returns the step that waits until /etc/pve can be written on nodes
@@ -378,6 +378,6 @@ func AwaitWritable(v *view.View, id string, names []string) []node.Step {
 	}
 	return []node.Step{{
 		ID: id, What: "check that /etc/pve is writable on " + problem.AndList(names), Class: node.ClassStart,
-		Do: node.Act{Nodes: names, Ops: []node.Op{op.AwaitWritable()}, Soft: true},
+		Do: node.Act{Nodes: names, Ops: []op.Op{op.AwaitWritable()}, Soft: true},
 	}}
 }

@@ -19,7 +19,7 @@ func TestHAHasStoppedAndPmxcfsStillRunsWhenCorosyncStopsOnALeavingNode(t *testin
 		t.Fatal(err)
 	}
 	n3 := w.Machine("n3")
-	n3.Fail = func(note node.Note, o node.Op) error {
+	n3.Fail = func(note node.Note, o op.Op) error {
 		if note.Phase != node.Doing || o.Kind != op.KindStopUnit || o.Unit != "corosync" {
 			return nil
 		}
@@ -44,7 +44,7 @@ func TestPmxcfsOfANewNodeRunsUntilCorosyncHasStarted(t *testing.T) {
 		t.Fatal(err)
 	}
 	n3 := w.Machine("n3")
-	n3.Fail = func(note node.Note, o node.Op) error {
+	n3.Fail = func(note node.Note, o op.Op) error {
 		if note.Phase == node.Doing && o.Kind == op.KindStartUnit && n3.Active("pve-cluster") {
 			return errors.New("corosync does not start")
 		}

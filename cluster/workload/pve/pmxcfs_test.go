@@ -27,7 +27,7 @@ import (
 func TestPVEHasWhatTheNodesRun(t *testing.T) {
 	w := clustertest.WithPVE(t, 2, 3)
 	for _, m := range w.Machines() {
-		m.Fail = func(_ node.Note, operation node.Op) error {
+		m.Fail = func(_ node.Note, operation op.Op) error {
 			if operation.Kind != op.KindPublishConf {
 				return nil
 			}
@@ -151,7 +151,7 @@ func TestPVEIsAsItWasAfterAFailedJoin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+	w.Machine("n3").Fail = func(_ node.Note, o op.Op) error {
 		if o.Kind == op.KindSwitchPmxcfs && o.Name == "fresh" {
 			return errors.New("pmxcfs has not joined")
 		}
@@ -228,7 +228,7 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Machine("n3").Fail = func(_ node.Note, o node.Op) error {
+		w.Machine("n3").Fail = func(_ node.Note, o op.Op) error {
 			if o.Kind == op.KindSwapFile && w.Machine("n3").Published() != was && w.Machine("n3").Active("pve-cluster") {
 				return errors.New("it has joined, and now it cannot get its vote")
 			}
@@ -289,7 +289,7 @@ func TestPVENodesAreBackWhenTheyCanWrite(t *testing.T) {
 			}
 			var seen []string
 			for _, m := range w.Machines() {
-				m.Fail = func(_ node.Note, o node.Op) error {
+				m.Fail = func(_ node.Note, o op.Op) error {
 					switch {
 					case o.Kind == op.KindStopUnit && o.Unit == "corosync":
 						seen = append(seen, "stop "+m.Name())
@@ -537,7 +537,7 @@ func TestAnAddThatIsTakenBackBringsHAToRest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			n3.Fail = func(n node.Note, o node.Op) error {
+			n3.Fail = func(n node.Note, o op.Op) error {
 				switch {
 				case n.Phase == node.Doing && o.Kind == op.KindSwitchPmxcfs && o.Name == "fresh":
 					n3.Guard()

@@ -437,7 +437,7 @@ func (l *Leftovers) purgeWords(dirs bool) []string {
 
 // purgeOps returns the operations of a purge: those on files, and those on
 // directories.
-func (l *Leftovers) purgeOps(p *node.Plan) (files, dirs []node.Op) {
+func (l *Leftovers) purgeOps(p *node.Plan) (files, dirs []op.Op) {
 	for _, file := range slices.Sorted(maps.Keys(l.files)) {
 		if was, is := l.pve.Files[file], l.files[file]; was != is {
 			files = append(files, op.ShareFile("/etc/pve/"+file, node.Hash([]byte(was)), p.AddBlob([]byte(is))))

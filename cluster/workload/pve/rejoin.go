@@ -116,7 +116,7 @@ func letsRejoin(v *view.View, p *node.Plan, acts []node.Act, n *view.Node) bool 
 	return isAdmitted || connectsPartitions && !isStopped && v.StateOf(n) == view.Apart
 }
 
-func installsClusterFile(o node.Op) bool {
+func installsClusterFile(o op.Op) bool {
 	installs := op.Means(op.InstallsFile, o) || o.Kind == op.KindSwapFile
 	return installs && (o.Path == node.ConfPath || o.Path == node.KeyPath)
 }

@@ -243,17 +243,17 @@ func TestWhichPlansLetAStoppedNodeRejoin(t *testing.T) {
 	start := op.StartUnit("corosync")
 	for _, tt := range []struct {
 		name, on string
-		ops      []node.Op
+		ops      []op.Op
 		want     bool
 	}{
-		{"a start", "n1", []node.Op{start}, true},
-		{"a restart", "n1", []node.Op{op.RestartUnit("corosync")}, true},
-		{"the cluster's corosync.conf", "n1", []node.Op{p.ConfFile(v.Conf).Put()}, true},
-		{"the cluster's key", "n1", []node.Op{p.KeyFile([]byte("key")).Put()}, true},
-		{"the start of another node", "n2", []node.Op{start}, false},
-		{"a stop", "n1", []node.Op{op.StopUnit("corosync")}, false},
-		{"the rollback of a start", "n1", []node.Op{op.ResetUnit("corosync")}, false},
-		{"a join without the database", "n1", []node.Op{start, op.SwitchPmxcfs(op.JoinWithoutDatabase)}, false},
+		{"a start", "n1", []op.Op{start}, true},
+		{"a restart", "n1", []op.Op{op.RestartUnit("corosync")}, true},
+		{"the cluster's corosync.conf", "n1", []op.Op{p.ConfFile(v.Conf).Put()}, true},
+		{"the cluster's key", "n1", []op.Op{p.KeyFile([]byte("key")).Put()}, true},
+		{"the start of another node", "n2", []op.Op{start}, false},
+		{"a stop", "n1", []op.Op{op.StopUnit("corosync")}, false},
+		{"the rollback of a start", "n1", []op.Op{op.ResetUnit("corosync")}, false},
+		{"a join without the database", "n1", []op.Op{start, op.SwitchPmxcfs(op.JoinWithoutDatabase)}, false},
 	} {
 		if got := pve.CheckRejoin(t.Context(), v, p, []node.Act{node.ActOn([]string{tt.on}, tt.ops...)}, nodes); (len(got) > 0) != tt.want {
 			t.Errorf("%s: got %v", tt.name, got)

@@ -77,7 +77,7 @@ type Renaming struct {
 func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to string) Renaming {
 	var r Renaming
 	members, homes := v.WritableMembers(), v.PVEMember().PVE.Homes
-	onOne := func(ops ...node.Op) node.Act { return node.Act{Nodes: members, One: true, Ops: ops} }
+	onOne := func(ops ...op.Op) node.Act { return node.Act{Nodes: members, One: true, Ops: ops} }
 	if _, hasHome := homes[from]; hasHome {
 		staying := guest.FilesOn(v.PVEMember().PVE, to)
 		back := onOne(op.MoveNodeDirectory(to, from, staying))
@@ -90,18 +90,18 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 			move.Do = node.ActOn(members, append(slices.Clone(stop), move.Do.Ops[0].On(members[0]))...)
 			move.Undo = []node.Act{node.ActOn(members, stop...), back}
 		}
-		purge := node.Act{Nodes: members, One: true, Soft: true, Ops: []node.Op{op.PurgeNodeDirectory(from)}}
+		purge := node.Act{Nodes: members, One: true, Soft: true, Ops: []op.Op{op.PurgeNodeDirectory(from)}}
 		r.Move, r.Purge = []node.Step{move}, []node.Step{{
 			ID: "purge", What: "remove /etc/pve/nodes/" + from + " (a copy is saved in " + PurgedDir + ")", Class: node.ClassPrepare,
 			Do: purge,
 		}}
 		if _, existed := homes[to]; !existed {
-			purge.Ops = []node.Op{op.PurgeNodeDirectory(to)}
+			purge.Ops = []op.Op{op.PurgeNodeDirectory(to)}
 			r.Move[0].Undo = append(move.Undo, purge)
 		}
 	}
 	var edited []string
-	var do, undo []node.Op
+	var do, undo []op.Op
 	for _, file := range FilesWithNames() {
 		old, path := []byte(files[file]), "/etc/pve/"+file
 		if text := []byte(renameInFile(file, files[file], from, to)); !slices.Equal(text, old) {

@@ -68,13 +68,13 @@ func (keys rootKeys) isRevoked(line, name string, leaving []string) bool {
 }
 
 // revocation returns the Op that takes nodes out of the authorized_keys in an /etc/pve, or none if they are not in there.
-func (keys rootKeys) revocation(p *node.Plan, from *node.PVE, leaving []string) []node.Op {
+func (keys rootKeys) revocation(p *node.Plan, from *node.PVE, leaving []string) []op.Op {
 	before := from.Files[node.PVEAuthorizedKeys]
 	after := lists.Filter(slices.Collect(strings.Lines(before)), func(line string) bool {
 		return !slices.ContainsFunc(leaving, func(name string) bool { return keys.isRevoked(line, name, leaving) })
 	})
 	if text := strings.Join(after, ""); text != before {
-		return []node.Op{op.ShareFile("/etc/pve/"+node.PVEAuthorizedKeys, node.Hash([]byte(before)), p.AddBlob([]byte(text)))}
+		return []op.Op{op.ShareFile("/etc/pve/"+node.PVEAuthorizedKeys, node.Hash([]byte(before)), p.AddBlob([]byte(text)))}
 	}
 	return nil
 }
@@ -198,6 +198,6 @@ func (s Sides) SecretsSteps() []node.Step {
 	return []node.Step{{
 		ID: "secrets", Class: node.ClassPrepare,
 		What: "delete the cluster's keys and API tokens on " + problem.NamesOrCount(names) + ", and create a new CA there (cannot be undone)",
-		Do:   node.Act{Nodes: names, Ops: []node.Op{op.ReplacePVESecrets(ca, !s.isDestroyed)}, Soft: true},
+		Do:   node.Act{Nodes: names, Ops: []op.Op{op.ReplacePVESecrets(ca, !s.isDestroyed)}, Soft: true},
 	}}
 }

@@ -168,7 +168,7 @@ func (own side) hasResourcesToIgnore() bool {
 func (s Sides) StandaloneSteps(id string, nodes []string) []node.Step {
 	act := s.setAsideAct(false)
 	act.Nodes = lists.Filter(act.Nodes, func(name string) bool { return slices.Contains(nodes, name) })
-	act.Ops = lists.Filter(act.Ops, func(o node.Op) bool { return slices.Contains(nodes, o.Node) })
+	act.Ops = lists.Filter(act.Ops, func(o op.Op) bool { return slices.Contains(nodes, o.Node) })
 	if len(act.Ops) == 0 {
 		return nil
 	}
@@ -352,10 +352,10 @@ func (s Sides) allLostStorage() (ids []string) {
 //
 // HA is disabled: alone, the node would soon become its master, take all others for lost, and start their guests.
 // pmxcfs runs outside the cluster: it has corosync.conf too, and its unit starts corosync if it finds that file.
-func LockOutOps(v *view.View) (off, undo []node.Op) {
+func LockOutOps(v *view.View) (off, undo []op.Op) {
 	if !v.IsPVE() {
 		return nil, nil
 	}
-	return []node.Op{op.DisableUnit(ha.LrmUnit), op.DisableUnit(ha.CrmUnit), op.SwitchPmxcfs(op.PmxcfsAlone)},
-		[]node.Op{op.ResetBoot(ha.LrmUnit), op.ResetBoot(ha.CrmUnit), op.SwitchPmxcfs(op.PmxcfsAsBefore)}
+	return []op.Op{op.DisableUnit(ha.LrmUnit), op.DisableUnit(ha.CrmUnit), op.SwitchPmxcfs(op.PmxcfsAlone)},
+		[]op.Op{op.ResetBoot(ha.LrmUnit), op.ResetBoot(ha.CrmUnit), op.SwitchPmxcfs(op.PmxcfsAsBefore)}
 }

@@ -120,8 +120,8 @@ func (s sighting) members() []votequorum.ID {
 	return lists.SortedSet(ids)
 }
 
-func (s sighting) tally() votequorum.Tally {
-	return votequorum.Tally{Votes: s.status.Total, Expected: s.status.Highest, Quorum: s.status.Quorum, Quorate: s.status.Quorate}
+func (s sighting) tally() quorum.Tally {
+	return quorum.Tally{Votes: s.status.Total, Expected: s.status.Highest, Quorum: s.status.Quorum, Quorate: s.status.Quorate}
 }
 
 // sight asks a node. It reports false unless the node has the members that the network allows, and its corosync-qdevice has

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/cluster/votes/votequorum"
 	"clusterctl/internal/lists"
+	"clusterctl/quorum"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
 )
@@ -246,12 +247,12 @@ func (tr *trace) judge(who string, states []votequorum.State) {
 	hasSameFigures := false
 	for _, s := range states {
 		answers = lists.AppendNew(answers, fmt.Sprint(lists.Filter(tr.ids, s.IsQuorate)))
-		var own []votequorum.Tally
+		var own []quorum.Tally
 		for _, id := range tr.running() {
 			own = append(own, s.Tally(id))
 		}
 		tallies = lists.AppendNew(tallies, fmt.Sprint(own))
-		hasSameFigures = hasSameFigures || slices.EqualFunc(own, tr.running(), func(t votequorum.Tally, id votequorum.ID) bool {
+		hasSameFigures = hasSameFigures || slices.EqualFunc(own, tr.running(), func(t quorum.Tally, id votequorum.ID) bool {
 			return t == tr.seen[id].tally()
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 )
@@ -130,7 +131,7 @@ func TestNodeNetworks(t *testing.T) {
 	s.Must(cli.ExitOK, "net", "set", "link2", "10.99.78.0/24")
 	s.OnEach("ip -o -4 addr show dev link2 | grep -F 10.99.78.")
 	s.Must(cli.ExitOK, "net", "remove", "link2")
-	s.OnEach("! ip addr | grep -F 10.99.78. && ! grep -F 10.99.78. " + network.InterfacesPath)
+	s.OnEach("! ip addr | grep -F 10.99.78. && ! grep -F 10.99.78. " + node.InterfacesPath)
 	for _, w := range watchers {
 		w.Unbroken(t)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 )
@@ -115,10 +116,10 @@ func TestNodeNetworkTrialIsDisturbed(t *testing.T) {
 		}},
 		{"the file is edited by hand", func(s *site.Site) {
 			run := whileWaiting(s)
-			s.On("n1", "echo '# theirs' >>"+network.InterfacesPath)
+			s.On("n1", "echo '# theirs' >>"+node.InterfacesPath)
 			run.Signal(syscall.SIGCONT)
-			failsWith(run, network.InterfacesPath+" was modified outside this operation")
-			s.On("n1", "grep theirs "+network.InterfacesPath+" && sed -i /theirs/d "+network.InterfacesPath)
+			failsWith(run, node.InterfacesPath+" was modified outside this operation")
+			s.On("n1", "grep theirs "+node.InterfacesPath+" && sed -i /theirs/d "+node.InterfacesPath)
 		}},
 		{"another reload runs", func(s *site.Site) {
 			s.On("n1", "rm -f /run/held; touch /run/hold; systemd-run --unit other ifreload -a")
@@ -146,9 +147,9 @@ func TestNodeNetworkDoesNotWork(t *testing.T) {
 			failsAndReturns(s, "gateway 10.99.11.254 does not answer", "net", "set", "link1", "--gateway", "10.99.11.254")
 		}},
 		{"a port is not there", func(s *site.Site) {
-			s.On("n1", "echo 'iface eth9 inet manual' >>"+network.InterfacesPath)
+			s.On("n1", "echo 'iface eth9 inet manual' >>"+node.InterfacesPath)
 			failsAndReturns(s, hasReverted, "net", "add", "vmbr2", "--port", "eth9", "--node", "n1")
-			s.On("n1", "sed -i /eth9/d "+network.InterfacesPath)
+			s.On("n1", "sed -i /eth9/d "+node.InterfacesPath)
 		}},
 		{"ifupdown2 cannot set an MTU in the lab, and reports success", func(s *site.Site) {
 			failsAndReturns(s, "the MTU of link1 was not set to 1600", "net", "set", "link1", "--mtu", "1600")

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 )
@@ -47,7 +47,7 @@ func TestNodeNetworksOfIfupdown(t *testing.T) {
 	// The node returns by itself if a command fails, or a port is missing.
 	s.Must(cli.ExitFailed, "net", "add", "vmbr2", "10.10.20.1/24", "--run", "post-up exit 1")
 	hasSetUp(s, "vmbr2", "")
-	s.OnEach("printf '\\niface eth9 inet manual\\n' >>" + network.InterfacesPath)
+	s.OnEach("printf '\\niface eth9 inet manual\\n' >>" + node.InterfacesPath)
 	r := s.Must(cli.ExitFailed, "net", "add", "vmbr2", "--port", "eth9")
 	if !strings.Contains(r.Err, "eth9 was not added as a port of vmbr2") {
 		t.Errorf("it is not said that the port is missing: %s", r.Err)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 )
@@ -49,13 +49,13 @@ func TestNodeNetworkForceAndMAC(t *testing.T) {
 	saysWith(s, cli.ExitOK, "net set link1 --mtu 1400 --node n1 --node n3", "net", "set", "link1", "--mtu", "1400", "--node",
 		"n2", "--dry-run")
 
-	s.On("n2", "printf '\\niface link2 inet6 static\\n\\taddress fd00::2/64\\n' >>"+network.InterfacesPath+" && ifreload -a")
+	s.On("n2", "printf '\\niface link2 inet6 static\\n\\taddress fd00::2/64\\n' >>"+node.InterfacesPath+" && ifreload -a")
 	failsAndReturns(s, "has MAC address", "net", "add", "vmbr2", "--take", "link2", "--node", "n2",
 		"--run", "post-up ip link set vmbr2 address 02:00:00:00:00:02")
 	keepsMAC(s, "vmbr2", "link2", "ifdown vmbr2 && ifup --perfmode vmbr2 && ip addr show vmbr2 | grep fd00::2")
 
 	// Debian's installer writes allow-hotplug, and a reload leaves such a NIC out.
-	s.On("n3", "sed -i 's/auto link1/allow-hotplug link1/' "+network.InterfacesPath+" && ifup link1")
+	s.On("n3", "sed -i 's/auto link1/allow-hotplug link1/' "+node.InterfacesPath+" && ifup link1")
 	failsAndReturns(s, hasReverted, "net", "add", "vmbr3", "--take", "link1", "--node", "n3", "--run", "post-up false")
 	s.Must(cli.ExitOK, "net", "add", "vmbr3", "--take", "link1", "--node", "n3")
 	s.AwaitWhole(2)
@@ -66,13 +66,13 @@ func TestNodeNetworkForceAndMAC(t *testing.T) {
 //suite:containers 30s
 func TestNodeNetworkWithAlternativeNames(t *testing.T) {
 	t.Parallel()
-	s := newNetSiteWith(t, "for i in 0 1 2; do ip link property add dev link$i altname enp0s$i; done; sed -i 's/ link/ enp0s/' "+network.InterfacesPath+
+	s := newNetSiteWith(t, "for i in 0 1 2; do ip link property add dev link$i altname enp0s$i; done; sed -i 's/ link/ enp0s/' "+node.InterfacesPath+
 		"; for i in mgmt0 link0 link1; do ip addr flush dev $i; done; ifup -a", "ifupdown", "bridge-utils")
 	saysWith(s, cli.ExitOK, "no problems found", "net", "check")
 	failsAndReturns(s, "is in use by corosync link 0", "net", "set", "enp0s0", "10.99.78.0/24")
-	s.OnEach("printf '\\niface enp0s2 inet manual\\n' >>" + network.InterfacesPath)
+	s.OnEach("printf '\\niface enp0s2 inet manual\\n' >>" + node.InterfacesPath)
 	s.Must(cli.ExitOK, "net", "add", "link2", s.Net(2).String(), "--mtu", "1400")
-	s.OnEach("grep 'auto enp0s2' " + network.InterfacesPath + " && ! grep link2 " + network.InterfacesPath)
+	s.OnEach("grep 'auto enp0s2' " + node.InterfacesPath + " && ! grep link2 " + node.InterfacesPath)
 	keepsMAC(s, "vmbr1", "link2", "ifdown vmbr1 && ifup vmbr1")
 	saysWith(s, cli.ExitOK, "no problems found", "net", "check")
 }

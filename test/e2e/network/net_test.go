@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -31,7 +31,7 @@ func newNetSiteWith(t *testing.T, read string, packages ...string) *site.Site {
 		for name, link := range map[string]int{"mgmt0": lab.Mgmt, "link0": 0, "link1": 1} {
 			file += fmt.Sprintf("\nauto %s\niface %s inet static\n\taddress %s/24\n", name, name, n.Addr(link))
 		}
-		if err := n.WriteFile(network.InterfacesPath, []byte(file), 0o644); err != nil {
+		if err := n.WriteFile(node.InterfacesPath, []byte(file), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		s.On(n.Name(), "ip addr flush dev link2 && "+read)
@@ -41,15 +41,15 @@ func newNetSiteWith(t *testing.T, read string, packages ...string) *site.Site {
 }
 
 // has checks which interface of a node has an address, in the kernel and in the file.
-func has(s *site.Site, node, device string, link int) {
+func has(s *site.Site, name, device string, link int) {
 	s.T.Helper()
-	address := s.Node(node).Addr(link).String() + "/24"
-	if now := s.On(node, "ip -o -4 addr show dev "+device); !strings.Contains(now, address) {
-		s.T.Errorf("%s: %s does not have %s: %s", node, device, address, now)
+	address := s.Node(name).Addr(link).String() + "/24"
+	if now := s.On(name, "ip -o -4 addr show dev "+device); !strings.Contains(now, address) {
+		s.T.Errorf("%s: %s does not have %s: %s", name, device, address, now)
 	}
-	_, stanza, _ := strings.Cut(s.On(node, "cat "+network.InterfacesPath), "iface "+device+" ")
+	_, stanza, _ := strings.Cut(s.On(name, "cat "+node.InterfacesPath), "iface "+device+" ")
 	if stanza, _, _ = strings.Cut(stanza, "\n\n"); !strings.Contains(stanza, address) {
-		s.T.Errorf("%s: the file does not give %s to %s", node, address, device)
+		s.T.Errorf("%s: the file does not give %s to %s", name, address, device)
 	}
 }
 
@@ -57,7 +57,7 @@ func has(s *site.Site, node, device string, link int) {
 func networks(s *site.Site) map[string]string {
 	s.T.Helper()
 	return s.ReadEach(`ip -o addr show scope global | awk '{print $2, $4}' | sort; ip route | sort; ls /sys/class/net
-ls -d /sys/class/net/*/brif/*; cat /proc/sys/net/ipv4/ip_forward ` + network.InterfacesPath)
+ls -d /sys/class/net/*/brif/*; cat /proc/sys/net/ipv4/ip_forward ` + node.InterfacesPath)
 }
 
 // hasNetworks checks that the nodes have the networks that they had.

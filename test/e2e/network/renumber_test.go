@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -32,7 +32,7 @@ func newOneNICSite(t *testing.T, o lab.Options) *site.Site {
 	s.Beside("ip addr add " + secondNetwork + "1/24 dev mgmt0")
 	create := []string{"create", "prod", "--link", firstNetwork + "0/24", "--token", "1000"}
 	for _, n := range s.Nodes() {
-		s.Try(n.WriteFile(network.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
+		s.Try(n.WriteFile(node.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
 		create = append(create, fmt.Sprintf("%s,ssh=%s", n.Name(), n.Addr(lab.Mgmt)))
 	}
 	s.OnEach("ip addr flush dev link0 && ip link set link0 down && ip route add default via " + firstNetwork + "1")

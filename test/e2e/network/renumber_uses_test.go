@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -22,7 +22,7 @@ func newFloatingSite(t *testing.T) *site.Site {
 	s := site.NewFenced(t, lab.Options{Nodes: 2, Links: 1, Packages: []string{"ifupdown2"}})
 	s.Beside("ip addr add " + secondNetwork + "1/24 dev mgmt0")
 	for _, n := range s.Nodes() {
-		s.Try(n.WriteFile(network.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
+		s.Try(n.WriteFile(node.InterfacesPath, []byte(oneNICFile(n.Addr(lab.Mgmt).String(), firstNetwork+"1")), 0o644))
 	}
 	s.OnEach(`systemctl -q stop pcsd pcsd-ruby; echo 0 | tee /proc/sys/net/ipv4/conf/*/promote_secondaries
 ip route add default via 10.99.0.1 && systemd-run -q systemd-socket-activate --listen 7000 --accept --inetd /bin/uname -n`)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/test/lab"
 )
@@ -19,7 +19,7 @@ func newBridgedSite(t *testing.T) pveSite {
 	for _, n := range s.Nodes() {
 		file := fmt.Sprintf("auto lo\niface lo inet loopback\n\niface link0 inet manual\n\nauto vmbr0\niface vmbr0 inet static\n"+
 			"\taddress %s/24\n\tbridge-ports link0\n\tbridge-stp off\n\tbridge-fd 0\n", n.Addr(0))
-		s.Try(n.WriteFile(network.InterfacesPath, []byte(file), 0o644))
+		s.Try(n.WriteFile(node.InterfacesPath, []byte(file), 0o644))
 		s.On(n.Name(), fmt.Sprintf(`ip addr flush dev link0 && ip link add vmbr0 address "$(cat /sys/class/net/link0/address)" up type bridge &&
 ip link set link0 master vmbr0 && ip addr add %s/24 dev vmbr0`, n.Addr(0)))
 	}

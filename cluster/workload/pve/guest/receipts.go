@@ -61,6 +61,6 @@ func ForgetReceipts(v *view.View, gone []*view.Node, member string) []node.Step 
 	return []node.Step{{
 		ID: "forget-guests", Class: node.ClassPrepare,
 		What: "cancel any pending guest migrations back to " + problem.AndList(view.NamesOf(gone)),
-		Do:   node.Act{Nodes: []string{member}, Ops: []node.Op{op.ForgetHomes(ids, stillListed)}, Soft: true},
+		Do:   node.Act{Nodes: []string{member}, Ops: []op.Op{op.ForgetHomes(ids, stillListed)}, Soft: true},
 	}}
 }

@@ -26,7 +26,7 @@ const (
 )
 
 // StopAgainOps returns the operations that stop HA if it ran on any of the nodes. It runs again on a node that has rebooted.
-func StopAgainOps(v *view.View, nodes []string) []node.Op {
+func StopAgainOps(v *view.View, nodes []string) []op.Op {
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) == 0 {
 		return nil
 	}
@@ -44,11 +44,11 @@ func NodesThatMayArm(v *view.View, nodes []string) []string {
 }
 
 // WatchdogCheckOps returns the operation that fails on a node whose watchdog would reset it without quorum.
-func WatchdogCheckOps(v *view.View) []node.Op {
+func WatchdogCheckOps(v *view.View) []op.Op {
 	if !v.IsPVE() {
 		return nil
 	}
-	return []node.Op{op.CheckWatchdogReleased()}
+	return []op.Op{op.CheckWatchdogReleased()}
 }
 
 // StartWhereOff starts HA where it is off.
@@ -114,7 +114,7 @@ func StartAfterJoin(j *view.Joining) []node.Step {
 
 // StopFirstOps returns the operations with which each act of a rollback begins on new nodes. The act may be
 // repeated after a node has rebooted, and HA runs again then.
-func StopFirstOps(j *view.Joining, nodes []string) []node.Op {
+func StopFirstOps(j *view.Joining, nodes []string) []op.Op {
 	if stop := StopAgainOps(j.All, nodes); len(stop) > 0 {
 		return append(stop, WatchdogCheckOps(j.All)...)
 	}
@@ -131,7 +131,7 @@ func RestartActs(j *view.Joining, nodes []string) []node.Act {
 
 // LeaveIfVacantAct returns an act of a rollback that takes new nodes out of the cluster. It fails while HA has a guest
 // there, which would be frozen, and run outside the cluster. One may also arrive while HA stops.
-func LeaveIfVacantAct(j *view.Joining, nodes []string, ops ...node.Op) node.Act {
+func LeaveIfVacantAct(j *view.Joining, nodes []string, ops ...op.Op) node.Act {
 	vacant := stillVacantOps(j, nodes)
 	if stop := StopFirstOps(j, nodes); len(stop) > 0 && j.Members != nil {
 		return node.ActOn(nodes, slices.Concat(vacant, stop, vacant, ops)...)
@@ -140,17 +140,17 @@ func LeaveIfVacantAct(j *view.Joining, nodes []string, ops ...node.Op) node.Act 
 }
 
 // stillVacantOps returns the operation that fails if new nodes have HA guests, except those that a reinstalled node had.
-func stillVacantOps(j *view.Joining, nodes []string) []node.Op {
+func stillVacantOps(j *view.Joining, nodes []string) []op.Op {
 	if j.Members == nil || !j.Members.IsPVE() {
 		return nil
 	}
 	own := GuestIDs(GuestsWhere(Read(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
-	return []node.Op{op.CheckNoHAGuests(own)}
+	return []op.Op{op.CheckNoHAGuests(own)}
 }
 
 // StopIfInUseOps returns the operations that stop HA on new nodes if it is in use. A node may have rebooted since StopBeforeJoin.
-func StopIfInUseOps(j *view.Joining, nodes []string) []node.Op {
-	var ops []node.Op
+func StopIfInUseOps(j *view.Joining, nodes []string) []op.Op {
+	var ops []op.Op
 	for _, name := range NodesToStopOn(j) {
 		for _, o := range stopHAOps() {
 			if slices.Contains(nodes, name) {
@@ -161,7 +161,7 @@ func StopIfInUseOps(j *view.Joining, nodes []string) []node.Op {
 	return ops
 }
 
-func vacantExcept(guests []Guest) node.Op {
+func vacantExcept(guests []Guest) op.Op {
 	return op.CheckNoHAGuests(GuestIDs(guests))
 }
 
@@ -187,20 +187,20 @@ func enableHALikeMembers(j *view.Joining) []node.Step {
 	return []node.Step{{
 		ID: "ha", What: "enable and start HA on " + problem.AndList(nodes), Class: node.ClassStart, Do: start,
 		Undo: []node.Act{node.ActOn(nodes,
-			slices.Concat(stillVacantOps(j, nodes), stopHAOps(), []node.Op{op.ResetUnit(CrmUnit), op.ResetUnit(LrmUnit)})...)},
+			slices.Concat(stillVacantOps(j, nodes), stopHAOps(), []op.Op{op.ResetUnit(CrmUnit), op.ResetUnit(LrmUnit)})...)},
 	}}
 }
 
 // stopHAOps returns the operations that stop HA on a node, in the order that
 // releases its watchdog.
-func stopHAOps() []node.Op {
-	return []node.Op{op.StopHAService(LrmUnit), op.StopHAService(CrmUnit)}
+func stopHAOps() []op.Op {
+	return []op.Op{op.StopHAService(LrmUnit), op.StopHAService(CrmUnit)}
 }
 
 // startHAOps returns the operations that start HA on a node again if it ran when
 // the operation began.
-func startHAOps() []node.Op {
-	return []node.Op{op.StartHAService(CrmUnit), op.StartHAService(LrmUnit)}
+func startHAOps() []op.Op {
+	return []op.Op{op.StartHAService(CrmUnit), op.StartHAService(LrmUnit)}
 }
 
 // nodesRunning returns those of the nodes on which a unit of HA runs, and has to stop before corosync.
@@ -228,7 +228,7 @@ func Stop(v *view.View, nodes, stayOff []string) []node.Step {
 		if nodes = lists.Without(nodes, stayOff); len(nodes) == 0 {
 			return nil
 		}
-		return []node.Act{{Nodes: nodes, Ops: []node.Op{op.StartHAService(unit)}, Soft: true}}
+		return []node.Act{{Nodes: nodes, Ops: []op.Op{op.StartHAService(unit)}, Soft: true}}
 	}
 	var steps []node.Step
 	settle := op.AwaitHASettled()
@@ -258,7 +258,7 @@ func Stop(v *view.View, nodes, stayOff []string) []node.Step {
 }
 
 // Restart starts HA again where Stop has stopped it. Its undo begins with the operations in check.
-func Restart(v *view.View, nodes []string, check ...node.Op) []node.Step {
+func Restart(v *view.View, nodes []string, check ...op.Op) []node.Step {
 	if nodes = nodesRunning(v, nodes, LrmUnit, CrmUnit); len(nodes) == 0 {
 		return nil
 	}
@@ -295,7 +295,7 @@ func describeHAWait(ha State, nodes []string) string {
 
 // VacancyCheckOps returns the operation that fails on leaving nodes if HA has given one of them a guest
 // since the plan was made, or has not moved one away.
-func VacancyCheckOps(v *view.View, nodes []string) []node.Op {
+func VacancyCheckOps(v *view.View, nodes []string) []op.Op {
 	if !v.IsPVE() {
 		return nil
 	}
@@ -306,11 +306,11 @@ func VacancyCheckOps(v *view.View, nodes []string) []node.Op {
 			staying = append(staying, GuestsWhere(StateOf(p).Guests, func(g Guest) bool { return g.Involves(name) })...)
 		}
 	}
-	return []node.Op{vacantExcept(staying)}
+	return []op.Op{vacantExcept(staying)}
 }
 
 // ReleaseWatchdogOps returns the operations that stop HA, and fail if the watchdog is still held afterwards.
-func ReleaseWatchdogOps(v *view.View) []node.Op {
+func ReleaseWatchdogOps(v *view.View) []op.Op {
 	if !v.IsPVE() {
 		return nil
 	}

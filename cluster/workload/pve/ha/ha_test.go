@@ -70,7 +70,7 @@ func TestAFailedChangeLeavesHAAsItWas(t *testing.T) {
 				}
 				last := step.Do.Ops[len(step.Do.Ops)-1]
 				for _, m := range w.Machines() {
-					m.Fail = func(n node.Note, o node.Op) error {
+					m.Fail = func(n node.Note, o op.Op) error {
 						if n == (node.Note{Phase: node.Doing, Step: step.ID}) && o == last {
 							return errors.New("it broke")
 						}
@@ -99,7 +99,7 @@ func TestHAIsBroughtToRestOnANodeThatCameUpAgain(t *testing.T) {
 			w := clustertest.WithHAGuests(t)
 			p, err := clustertest.HAPlans[name](w.View(t))
 			m := w.Machine("n3")
-			m.Fail = func(n node.Note, o node.Op) error {
+			m.Fail = func(n node.Note, o op.Op) error {
 				if strings.HasPrefix(n.Step, "aside") && o.Kind == op.KindDisableUnit && o.Unit == "pacemaker" {
 					for _, unit := range []string{"corosync", "pve-ha-crm", "pve-ha-lrm"} {
 						if err := m.Start(unit); err != nil {
@@ -182,8 +182,8 @@ func TestAnAddThatIsTakenBackHasHAOffAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.ID == "ha" })
-	p.Steps = append(p.Steps, node.Step{ID: "late", What: "what fails", Do: node.Act{Nodes: []string{"n1"}, Ops: []node.Op{{Kind: op.KindAwaitWritable}}}})
-	w.Machine("n1").Fail = func(n node.Note, _ node.Op) error {
+	p.Steps = append(p.Steps, node.Step{ID: "late", What: "what fails", Do: node.Act{Nodes: []string{"n1"}, Ops: []op.Op{{Kind: op.KindAwaitWritable}}}})
+	w.Machine("n1").Fail = func(n node.Note, _ op.Op) error {
 		if n.Step != "late" {
 			return nil
 		}

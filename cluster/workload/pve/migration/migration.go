@@ -424,8 +424,8 @@ func Plan(s Spec, v *view.View) (*node.Plan, Settings, error) {
 	nodes, after := v.WritableMembers(), p.AddBlob(text)
 	p.Steps = []node.Step{{
 		ID: "migration", What: "write the migration settings to " + node.PVEDatacenterPath, Class: node.ClassSwitch,
-		Do:   node.Act{Nodes: nodes, One: true, Ops: []node.Op{op.ShareFile(node.PVEDatacenterPath, before, after)}},
-		Undo: []node.Act{{Nodes: nodes, One: true, Ops: []node.Op{op.UndoShareFile(node.PVEDatacenterPath, before, after)}}},
+		Do:   node.Act{Nodes: nodes, One: true, Ops: []op.Op{op.ShareFile(node.PVEDatacenterPath, before, after)}},
+		Undo: []node.Act{{Nodes: nodes, One: true, Ops: []op.Op{op.UndoShareFile(node.PVEDatacenterPath, before, after)}}},
 	}}
 	return p, now, nil
 }

@@ -167,7 +167,7 @@ func ThenArrive(j *view.Joining, steps []node.Step) []node.Step {
 		steps = append(steps, node.Step{
 			ID: "arrival-" + t.Node, What: t.What, Class: node.ClassPrepare,
 			Do:   node.ActOn(on, write),
-			Undo: []node.Act{{Nodes: slices.Concat(on, writersBefore(j)), One: true, Ops: []node.Op{op.WithdrawGuests(t.Home, hash)}}},
+			Undo: []node.Act{{Nodes: slices.Concat(on, writersBefore(j)), One: true, Ops: []op.Op{op.WithdrawGuests(t.Home, hash)}}},
 		})
 	}
 	return steps

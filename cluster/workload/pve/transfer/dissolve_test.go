@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
@@ -71,7 +72,7 @@ func TestAOneNodeClusterJoinsOrIsRestored(t *testing.T) {
 
 		step := p.Steps[failing]
 		for _, m := range w.Machines() {
-			m.Fail = func(note node.Note, _ node.Op) error {
+			m.Fail = func(note node.Note, _ op.Op) error {
 				if note.Phase == node.Doing && note.Step == step.ID {
 					return errors.New("planted")
 				}

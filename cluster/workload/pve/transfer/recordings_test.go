@@ -39,7 +39,7 @@ func replay(t *testing.T, scene recording.Scene) map[string]recording.Outcome {
 	return outcomes
 }
 
-func opsOf(p *node.Plan, kind op.Kind) (ops []node.Op) {
+func opsOf(p *node.Plan, kind op.Kind) (ops []op.Op) {
 	for _, step := range p.Steps {
 		for _, o := range step.Do.Ops {
 			if o.Kind == kind {

@@ -470,7 +470,7 @@ func ImportSteps(j *view.Joining, members []string) []node.Step {
 		hash := node.Hash(t.Content)
 		steps = append(steps, node.Step{
 			ID: "guests-" + t.Node, What: t.What, Class: node.ClassPrepare,
-			Do:   node.Act{Nodes: members, One: true, Ops: []node.Op{op.ImportGuests(t.Home, hash)}},
+			Do:   node.Act{Nodes: members, One: true, Ops: []op.Op{op.ImportGuests(t.Home, hash)}},
 			Undo: withdrawActs(j, members, op.WithdrawGuests(t.Home, hash)),
 		})
 	}
@@ -479,20 +479,20 @@ func ImportSteps(j *view.Joining, members []string) []node.Step {
 
 // withdrawActs need quorum, because nothing would remove the guests and users later. The first node of a new cluster is
 // the exception: it gets its whole database back.
-func withdrawActs(j *view.Joining, members []string, withdraw node.Op) []node.Act {
+func withdrawActs(j *view.Joining, members []string, withdraw op.Op) []node.Act {
 	if j.Members == nil {
-		return []node.Act{{Nodes: members, One: true, Ops: []node.Op{withdraw}}}
+		return []node.Act{{Nodes: members, One: true, Ops: []op.Op{withdraw}}}
 	}
 	return []node.Act{
-		{Nodes: members, Ops: []node.Op{op.StartUnitIfItRan("corosync")}, Soft: true},
+		{Nodes: members, Ops: []op.Op{op.StartUnitIfItRan("corosync")}, Soft: true},
 		// A late rollback leaves an act for one node to the others, and a single member has no others.
-		{Nodes: members, One: len(members) > 1, Ops: []node.Op{op.Required(withdraw)}},
+		{Nodes: members, One: len(members) > 1, Ops: []op.Op{op.Required(withdraw)}},
 	}
 }
 
 // Ops returns an Op for each of the nodes that brings guests.
-func Ops(j *view.Joining, nodes []string, makeOp func(home, hash string) node.Op) []node.Op {
-	var ops []node.Op
+func Ops(j *view.Joining, nodes []string, makeOp func(home, hash string) op.Op) []op.Op {
+	var ops []op.Op
 	for _, t := range j.Transfers {
 		if slices.Contains(nodes, t.Node) && !t.IsOnlyStorage {
 			ops = append(ops, makeOp(t.Home, node.Hash(t.Content)).On(t.Node))

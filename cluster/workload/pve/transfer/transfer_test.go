@@ -443,7 +443,7 @@ func TestAFailedJoinLeavesTheGuestsOnTheMachineAlone(t *testing.T) {
 
 		step := p.Steps[failing]
 		for _, m := range w.Machines() {
-			m.Fail = func(note node.Note, _ node.Op) error {
+			m.Fail = func(note node.Note, _ op.Op) error {
 				if note.Phase == node.Doing && note.Step == step.ID {
 					return errors.New("planted")
 				}
