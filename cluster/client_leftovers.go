@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/search"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 )
 
@@ -58,7 +60,7 @@ func (c *Client) reachAllAfterChange(
 	failures = map[string]error{}
 	var mu sync.Mutex
 	_ = node.Each(p.NodeNames(), func(name string) error { // the errors are in failures
-		n, isNew, err := c.reachAfterChange(ctx, targets[name], nodes[name])
+		n, isNew, err := c.reachAfterChange(ctx, p, targets[name], nodes[name])
 
 		mu.Lock()
 		defer mu.Unlock()
@@ -77,13 +79,32 @@ func (c *Client) reachAllAfterChange(
 
 // reachAfterChange returns the connection with which a plan began if that still works, and otherwise a new one. old may be nil.
 func (c *Client) reachAfterChange(
-	ctx context.Context, target node.PlanNode, old node.Node,
+	ctx context.Context, p *node.Plan, target node.PlanNode, old node.Node,
 ) (n node.Node, isNew bool, err error) {
 	if old != nil && !target.MovesTo.IsValid() {
 		if _, err := old.Runtime(ctx); err == nil {
 			return old, false, nil
 		}
 	}
-	n, err = c.Connector.Node(ctx, target.AfterChange())
-	return n, true, err
+	if n, err = c.Connector.Node(ctx, target.AfterChange()); err != nil {
+		return nil, false, err
+	}
+
+	f, err := n.Facts(ctx, nil)
+	if err == nil && !hasKeyOf(p, target.Name, f) {
+		err = errors.New("a machine of another cluster has answered")
+	}
+	if err != nil {
+		_ = n.Close()
+		return nil, false, err
+	}
+	return n, true, nil
+}
+
+// hasKeyOf reports whether a machine has the authkey that a node had before a plan, or one that the plan has installed.
+// The node's name and addresses prove nothing, because the plan has changed them.
+func hasKeyOf(p *node.Plan, name string, f *node.Facts) bool {
+	isItsKey := func(o op.Op) bool { return o.Installs(node.KeyPath) && o.Blob == f.Key.Hash }
+	return f.Key.Hash == p.Seen[name].Key ||
+		slices.ContainsFunc(p.StepActs(), func(a node.Act) bool { return slices.ContainsFunc(a.Ops, isItsKey) })
 }

@@ -13,7 +13,6 @@ import (
 	"clusterctl/corosyncconf"
 	"clusterctl/quorum"
 	"clusterctl/ssh"
-	"clusterctl/test/nodetest"
 )
 
 // namesake is a machine of another cluster that answers in the place of one of
@@ -114,7 +113,7 @@ func (n *namesake) Votes(ctx context.Context) (quorum.Status, error) {
 }
 
 func (n *namesake) RunScript(context.Context, ssh.Command) ([]byte, error) {
-	return nil, nodetest.ErrNotModelled // the scripts outside a plan only read
+	return nil, n.reportTouch("a script")
 }
 
 // Astray makes the machine's name lead to a machine of another cluster, until everything

@@ -52,7 +52,7 @@ func (w *commandWatch) judgeOutage(id string) {
 		w.accept(FencingLoop)
 	case w.hadSplitBrain && c.kind.name == "stop" && slices.ContainsFunc(c.plans, announcesIt):
 		w.accept(GivenUpSide)
-	case c.wasStruckAtCall(): // schedules judge which failures a command must survive
+	case c.isUnaware(): // the event came too late to be noticed
 		w.accept(LateEvent)
 	default:
 		w.breaks(LastingOutage, "%s", id)
