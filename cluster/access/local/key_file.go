@@ -56,10 +56,7 @@ func CheckKeyFile(path string, force bool) error {
 // WriteKey writes a key to a file on this machine, with mode 0400. An existing
 // file becomes path.bak.
 func WriteKey(path string, key []byte) error {
-	err := setAside(path)
-	if err == nil {
-		err = editfile.Write(path, key, 0o400)
-	}
+	err := replaceKey(path, key)
 	if errors.Is(err, fs.ErrNotExist) {
 		remedy := howto.Step("Create the directory on this machine", howto.Local(ssh.Quote("mkdir", "-p", filepath.Dir(path))))
 		return problem.Refusal(problem.CodeFailed, "", remedy,
@@ -69,6 +66,20 @@ func WriteKey(path string, key []byte) error {
 		return fmt.Errorf("cannot write the key: %w", err)
 	}
 	return nil
+}
+
+// replaceKey touches the old file only when the new one is on the disk.
+func replaceKey(path string, key []byte) error {
+	staged := path + ".clusterctl-new"
+	if err := editfile.Write(staged, key, 0o400); err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(staged) }()
+
+	if err := setAside(path); err != nil {
+		return err
+	}
+	return os.Rename(staged, path)
 }
 
 // setAside makes path.bak of an existing file. A regular file itself stays until it is replaced.
