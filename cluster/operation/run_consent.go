@@ -24,7 +24,7 @@ func (r *run) checkConsent(harms problem.Problems) error {
 			return howto.If("To continue anyway, run", howto.Tool("op", "resume", r.Entry.ID, "--accept", words))
 		}
 		if r.IsReopened() { // the rollback closes the operation, so op resume would find nothing
-			return howto.If("To continue anyway, run the command again", howto.Local(r.Entry.Plan.Command+" --accept "+ssh.Quote(words)))
+			return howto.If("To continue anyway, repeat the command that began this operation with --accept " + ssh.Quote(words))
 		}
 		return howto.If("To continue anyway, run the command again with --accept " + ssh.Quote(words))
 	})

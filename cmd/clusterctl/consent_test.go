@@ -287,7 +287,7 @@ func TestANodeThatFailsToStartBesideARunningPacemakerHoldsNobodyUp(t *testing.T)
 	})
 }
 
-func TestAResumedStartNamesTheCommandThatContinues(t *testing.T) {
+func TestAResumedStartStopsBeforeAFencingAndCanBeRepeated(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		s := stoppedPacemakerCluster(t, 3, "--all")
 		s.killAt("n1", startsUnit("corosync"))
@@ -303,12 +303,11 @@ func TestAResumedStartNamesTheCommandThatContinues(t *testing.T) {
 			t.Fatal(err)
 		}
 		refusal := failure.Error.Problems
-		i := slices.IndexFunc(refusal, func(p problem.Problem) bool { return p.Code == problem.CodeNeedsAccept })
-		if i < 0 || len(refusal[i].Remedy.Lines()) != 1 {
-			t.Fatalf("no command accepts the harm: %v", refusal)
+		if !slices.Equal(refusal.AcceptWords(), []string{"fence:n3"}) || s.Machine("n1").Active("pacemaker") {
+			t.Fatalf("the start has not stopped for fence:n3: %v", refusal)
 		}
-		_, line, _ := strings.Cut(refusal[i].Remedy.Lines()[0], "clusterctl ")
-		s.run(line)
+
+		s.run("start --all --accept fence:n3 --timeout 10m")
 		if !s.Machine("n1").Active("pacemaker") {
 			t.Error("Pacemaker has not started on n1")
 		}

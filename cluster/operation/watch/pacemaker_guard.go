@@ -73,15 +73,23 @@ func (p *pacemaker) send(ctx context.Context, step node.Step, next Sender) error
 // MayFenceAtStart reports whether the plan starts a Pacemaker that may fence the nodes which have not joined.
 // One that joins a running Pacemaker does not.
 func (w *Watch) MayFenceAtStart(ctx context.Context) bool {
-	if !slices.ContainsFunc(w.Entry.Plan.Steps, func(s node.Step) bool { return op.Means(op.StartsPacemaker, s.Do.Ops...) }) {
+	i := slices.IndexFunc(w.Entry.Plan.Steps, func(s node.Step) bool { return op.Means(op.StartsPacemaker, s.Do.Ops...) })
+	if i < 0 {
 		return false
 	}
 
 	read := func(_ string, n node.Node) (*node.Facts, error) { return n.Facts(ctx, nil) }
 	answers, _ := session.FromEachNode(ctx, w.Session, w.Names(), read) // Pacemaker starts only on those that answer
 	facts := slices.Collect(maps.Values(answers))
-	runsWithQuorum := func(f *node.Facts) bool { return f.Units["pacemaker"].Running() && f.SeenState().Quorate }
-	return !slices.ContainsFunc(facts, runsWithQuorum) && !node.IsFencingDisabled(facts)
+	starting := lists.Filter(facts, func(f *node.Facts) bool {
+		return slices.Contains(w.Entry.Plan.Steps[i].Do.Nodes, f.Node) && f.SeenState().Active
+	})
+	isFirstInPartition := func(f *node.Facts) bool {
+		return !slices.ContainsFunc(facts, func(other *node.Facts) bool {
+			return other.Units["pacemaker"].Running() && slices.Equal(other.SeenState().Members, f.SeenState().Members)
+		})
+	}
+	return (len(starting) == 0 || slices.ContainsFunc(starting, isFirstInPartition)) && !node.IsFencingDisabled(facts)
 }
 
 func startsPacemaker(o op.Op) bool { return op.Means(op.StartsPacemaker, o) }
