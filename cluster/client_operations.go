@@ -123,8 +123,12 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	}
 
 	if pve.RisksDatabase(t.Plan) {
-		if err := pve.CopyDatabases(ctx, v, t.Plan, o.ID, nodes); err != nil {
+		err := pve.CopyDatabases(ctx, v, t.Plan, o.ID, nodes)
+		if err != nil && !t.Undoes {
 			return err
+		}
+		for _, p := range problem.ProblemsOf(err) { // a rollback has to try in any case
+			c.warn(p)
 		}
 	}
 

@@ -27,7 +27,7 @@ op_pmxcfs() {
 }
 
 op_savedb() {
-  save_pmxcfs_database
+  save_pmxcfs_database "${ENTRY##*/}"
 }
 
 op_unmount() { # without the job mode, a start of corosync would wait until pmxcfs has exited

@@ -27,7 +27,7 @@ start_unit() { # UNIT OPTION...
   local unit=$1
   shift
   [ "$unit" != pacemaker ] || rm -f /run/clusterctl-no-resources # of hold_units, if the upgrade was ended without this node
-  if [ "$unit" = corosync ] && ! is_unit_up corosync && ! save_pmxcfs_database; then
+  if [ "$unit" = corosync ] && ! is_unit_up corosync && ! save_pmxcfs_database "${ENTRY##*/}"; then
     [ "${phase-}" != 'do' ] || return 1 # a rollback has to try in any case
   fi
   systemctl reset-failed "$unit" 2>/dev/null
@@ -43,12 +43,12 @@ start_unit() { # UNIT OPTION...
   return 0 # even if corosync-qdevice has not started
 }
 
-# save_pmxcfs_database [NAME]: once corosync runs, the database of another node may replace this one. The last ten copies are kept.
+# save_pmxcfs_database ID: once corosync runs, the database of another node may replace this one. The last ten copies are kept.
 # They lie beside the other copies, in which a node that leaves deletes the cluster's secrets.
 save_pmxcfs_database() {
   local directory=/var/lib/pve-cluster/backup error
   local prefix=$directory/clusterctl-before-start-
-  local copy=$prefix${1:-${ENTRY##*/}}
+  local copy=$prefix$1
   if [[ ! -s /var/lib/pve-cluster/config.db || -e $copy ]]; then
     return 0
   fi
