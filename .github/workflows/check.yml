@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-sim, race, lint,, cross]
+        target: [test, test-sim, race, lint, cross]
     container:
       image: golang:1.26-bookworm
       options: --init
