@@ -134,6 +134,7 @@ func TestStartOfAllKeepsWhatRunsAndFailsForANodeWithoutPacemaker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w, c := withStoppedPacemaker(t, 3)
+				c.Accept = []string{"fence:n3"} // the new Pacemaker fences a node that is cut off
 				spoil(w)
 				w.Settle()
 				task, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true})
