@@ -225,8 +225,8 @@ func TestTheNextKeyIsTriedWhenOneCannotBeUsed(t *testing.T) {
 	locked, first := newKeyFile(t, filepath.Join(dir, "locked"), "secret")
 	open, second := newKeyFile(t, filepath.Join(dir, "open"), "")
 	server := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{first, second}})
-	err := logIn(t, server, "", "", ssh.Options{Identities: []string{locked, open}, Passphrase: func(string) ([]byte, error) {
-		return nil, errors.New("skipped")
+	err := logIn(t, server, "", "", ssh.Options{Identities: []string{locked, open}, Ask: func(string, bool) (string, error) {
+		return "", errors.New("skipped")
 	}})
 	if err != nil {
 		t.Error(err)

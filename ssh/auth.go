@@ -123,13 +123,14 @@ func (s askedSigner) decryptOnce() (gossh.Signer, error) {
 
 func (s askedSigner) askPassphrase() (gossh.Signer, error) {
 	for range 3 {
-		passphrase, err := s.d.readPassphrase("Enter passphrase for key " + s.file + ": ")
+		answer, err := s.d.opts.Ask("Enter passphrase for key "+s.file+": ", true)
 		if err != nil {
 			return nil, fmt.Errorf("key %s: %w", s.file, err)
 		}
-		if len(passphrase) == 0 { // as with ssh(1), Enter leaves the key out
+		if answer == "" { // as with ssh(1), Enter leaves the key out
 			return nil, fmt.Errorf("key %s: no passphrase given", s.file)
 		}
+		passphrase := []byte(answer)
 		key, err := gossh.ParseRawPrivateKeyWithPassphrase(s.private, passphrase)
 		clear(passphrase)
 		if err == nil {
@@ -163,15 +164,6 @@ func (s askedSigner) addToAgent(key any) {
 	if err != nil {
 		s.d.log.Warn("failed to add the key to ssh-agent", "key", s.file, "error", err)
 	}
-}
-
-// readPassphrase asks the user for a passphrase.
-func (d *Dialer) readPassphrase(prompt string) ([]byte, error) {
-	if d.opts.Passphrase != nil {
-		return d.opts.Passphrase(prompt)
-	}
-	answer, err := d.opts.Ask(prompt, true)
-	return []byte(answer), err
 }
 
 // offeredKey is a key to offer to a server, and what to call it when none was taken.
@@ -251,7 +243,7 @@ func (o *keyOffers) signerOf(id *identity) (signer gossh.Signer, why string) {
 	if i := slices.IndexFunc(o.agent, func(s gossh.Signer) bool { return sameKey(s.PublicKey(), id.public) }); i >= 0 {
 		return o.agent[i], ""
 	}
-	canAsk := (o.d.opts.Passphrase != nil || o.d.opts.Ask != nil) && !o.e.BatchMode
+	canAsk := o.d.opts.Ask != nil && !o.e.BatchMode
 	switch {
 	case id.private != nil && !canAsk:
 		return nil, "the key is encrypted, and clusterctl cannot prompt for the passphrase"

@@ -254,15 +254,15 @@ func TestARefusedLoginNamesUnusableKeysAndLogsTheOfferedOnes(t *testing.T) {
 func TestAPassphraseIsAskedOnceAndOnlyWhenNeeded(t *testing.T) {
 	key, public := newKeyFile(t, filepath.Join(t.TempDir(), "key"), "secret")
 	var asked atomic.Int32
-	ask := func(prompt string) ([]byte, error) {
+	ask := func(prompt string, _ bool) (string, error) {
 		asked.Add(1)
 		if !strings.Contains(prompt, key) {
 			t.Errorf("prompt %q does not name the key", prompt)
 		}
-		return []byte("secret"), nil
+		return "secret", nil
 	}
 	server := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}})
-	d := newDialer(t, ssh.Options{Identities: []string{key}, Passphrase: ask}, server)
+	d := newDialer(t, ssh.Options{Identities: []string{key}, Ask: ask}, server)
 	var wg sync.WaitGroup
 	for _, name := range []string{"n1", "n2", "n3", "n4", "n5"} {
 		wg.Go(func() {
@@ -277,7 +277,7 @@ func TestAPassphraseIsAskedOnceAndOnlyWhenNeeded(t *testing.T) {
 	}
 
 	refusing := sshtest.New(t, sshtest.Config{})
-	err := logIn(t, refusing, "", "", ssh.Options{Identities: []string{key}, Passphrase: ask})
+	err := logIn(t, refusing, "", "", ssh.Options{Identities: []string{key}, Ask: ask})
 	if n := asked.Load(); !errors.Is(err, ssh.ErrAuth) || n != 0 {
 		t.Errorf("error %v, asked %d times for a key that is not taken", err, n)
 	}
@@ -302,9 +302,9 @@ func TestTimeToThinkOfAPassphraseIsNotCounted(t *testing.T) {
 	key, public := newKeyFile(t, filepath.Join(t.TempDir(), "key"), "secret")
 	server := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}})
 	withSufficientLimit(t, 500*time.Millisecond, func(limit time.Duration) error {
-		err := logIn(t, server, "", "", ssh.Options{Identities: []string{key}, ConnectTimeout: limit, Passphrase: func(string) ([]byte, error) {
+		err := logIn(t, server, "", "", ssh.Options{Identities: []string{key}, ConnectTimeout: limit, Ask: func(string, bool) (string, error) {
 			time.Sleep(2 * limit)
-			return []byte("secret"), nil
+			return "secret", nil
 		}})
 		if err != nil && !errors.Is(err, ssh.ErrTimeout) {
 			t.Fatal(err)
@@ -318,21 +318,21 @@ func TestAPassphraseThatIsNotGiven(t *testing.T) {
 	noThanks := errors.New("interrupted")
 	for _, tt := range []struct {
 		name  string
-		ask   func(string) ([]byte, error)
+		ask   func(string, bool) (string, error)
 		asked int
 		want  string
 	}{
-		{"wrong", func(string) ([]byte, error) { return []byte("wrong"), nil }, 3, "incorrect passphrase"},
-		{"refused", func(string) ([]byte, error) { return nil, noThanks }, 1, "interrupted"},
+		{"wrong", func(string, bool) (string, error) { return "wrong", nil }, 3, "incorrect passphrase"},
+		{"refused", func(string, bool) (string, error) { return "", noThanks }, 1, "interrupted"},
 		{"nobody to ask", nil, 0, "cannot prompt for the passphrase"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			asked := 0
 			opts := ssh.Options{Identities: []string{key}}
 			if tt.ask != nil {
-				opts.Passphrase = func(prompt string) ([]byte, error) {
+				opts.Ask = func(prompt string, secret bool) (string, error) {
 					asked++
-					return tt.ask(prompt)
+					return tt.ask(prompt, secret)
 				}
 			}
 			server := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}})

@@ -374,9 +374,9 @@ func TestAConnectionThatSshdDropsIsTriedAgain(t *testing.T) {
 	t.Run("nor in a login", func(t *testing.T) {
 		key, public := newKeyFile(t, filepath.Join(t.TempDir(), "key"), "secret")
 		server := sshtest.New(t, sshtest.Config{Authorized: []gossh.PublicKey{public}})
-		d := newDialer(t, ssh.Options{Identities: []string{key}, Passphrase: func(string) ([]byte, error) {
+		d := newDialer(t, ssh.Options{Identities: []string{key}, Ask: func(string, bool) (string, error) {
 			server.Drop()
-			return []byte("secret"), nil
+			return "secret", nil
 		}}, server)
 		_, err := d.Dial(t.Context(), ssh.Target{Name: "n1", Addresses: []string{server.Addr()}})
 		if dialError(t, err, ssh.StageAuth); server.Connections() != 1 {

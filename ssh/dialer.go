@@ -37,11 +37,7 @@ type Options struct {
 	Program        string        // a shell's command that takes ssh's arguments, to connect with in place of the client here
 	ConnectTimeout time.Duration // for a whole Dial, and for starting a shell; 0 is that of ssh_config, or 10 s
 
-	// Passphrase asks for a passphrase; nil when Ask does, or when there is nobody to ask. The time it takes does not count as
-	// ConnectTimeout. It is never called twice at the same time.
-	Passphrase func(prompt string) ([]byte, error)
-
-	// Ask asks for anything else that ssh(1) would ask for: whether the keys of new hosts can be trusted, passwords, codes.
+	// Ask asks for what ssh(1) would ask for: whether the keys of new hosts can be trusted, passphrases, passwords, codes.
 	// A secret answer is not to be shown. It is nil when there is nobody to ask; then only keys log in, and only to known
 	// hosts. It is never called twice at the same time, and the time it takes does not count.
 	Ask     func(question string, secret bool) (string, error)
