@@ -9,6 +9,7 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // chosenAlgorithms are those that a dial offers. What ssh_config says about them counts, as it does for ssh(1): so a host that
@@ -65,14 +66,14 @@ func chooseAlgorithms(list string, usual, insecure []string) []string {
 			}
 		}
 	}
-	isNamed := func(algorithm string) bool { return slices.Contains(named, algorithm) }
+
 	switch list[0] {
 	case '+':
-		return slices.Concat(usual, slices.DeleteFunc(named, func(a string) bool { return slices.Contains(usual, a) }))
+		return slices.Concat(usual, lists.Without(named, usual))
 	case '-':
-		return slices.DeleteFunc(slices.Clone(usual), isNamed)
+		return lists.Without(usual, named)
 	case '^':
-		return slices.Concat(named, slices.DeleteFunc(slices.Clone(usual), isNamed))
+		return slices.Concat(named, lists.Without(usual, named))
 	}
 	return named
 }

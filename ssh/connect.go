@@ -113,10 +113,7 @@ func (d *Dialer) dialRoute(ctx context.Context, t *targetDial, route []Endpoint)
 			continue
 		case mayRetry && stage == StageHandshake:
 			d.log.Debug("connection closed by sshd, retrying", "target", name, "address", e.hostPort(), "error", err)
-			select {
-			case <-time.After(wait):
-			case <-ctx.Done():
-			}
+			await(ctx, time.After(wait))
 			continue
 		case isDropped(err) && stage == StageHandshake:
 			err = &remedyError{alsoMatching(errClosedByRemote, err),
@@ -145,7 +142,7 @@ func (d *Dialer) dialHops(ctx context.Context, name string, hops []Endpoint) (*C
 	hops[len(hops)-1] = hop
 	key := "jump"
 	for _, h := range hops {
-		key += "\x00" + h.User + "@" + h.hostPort()
+		key += "\x00" + h.Destination()
 	}
 	via, err := d.shareDial(ctx, key, d.dialTimeout(hop.Host), func(ctx context.Context) (*Client, error) {
 		client, err := d.dialRoute(ctx, &targetDial{Target: Target{Name: hop.Host, IsOutsider: true}}, hops)

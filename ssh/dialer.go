@@ -145,10 +145,10 @@ func NewDialer(opts Options) (*Dialer, error) {
 	}
 	d := &Dialer{
 		opts:       opts,
-		log:        opts.Log,
+		log:        cmp.Or(opts.Log, slog.New(slog.DiscardHandler)),
 		localUser:  localUser(),
 		timing:     defaultTiming(),
-		answered:   opts.Answers,
+		answered:   cmp.Or(opts.Answers, &Answers{}),
 		hasTimeout: hasTimeout,
 		stopwatch:  stopwatch{began: time.Now()},
 		flights:    map[string]*sharedDial{},
@@ -162,12 +162,7 @@ func NewDialer(opts Options) (*Dialer, error) {
 		proxies:    map[*os.Process]chan struct{}{},
 		moves:      map[string]netip.Addr{},
 	}
-	if d.answered == nil {
-		d.answered = &Answers{}
-	}
-	if d.log == nil {
-		d.log = slog.New(slog.DiscardHandler)
-	}
+
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 
 	if err := d.readConfigs(); err != nil {

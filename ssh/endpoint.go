@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"clusterctl/internal/lists"
 )
 
 // Endpoint is what the Options and the ssh_config files make of a destination: how a dial of it connects and logs in.
@@ -153,9 +155,7 @@ func (d *Dialer) setFiles(e *Endpoint, s *settings) {
 	path := func(p string) string { return expandHome(tokens.Replace(expandEnv(p)), d.opts.Home) }
 	paths := func(list []string) (expanded []string) {
 		for _, p := range list {
-			if p = path(p); !slices.Contains(expanded, p) {
-				expanded = append(expanded, p)
-			}
+			expanded = lists.AppendNew(expanded, path(p))
 		}
 		return expanded
 	}

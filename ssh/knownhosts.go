@@ -185,12 +185,8 @@ func (h knownHosts) hasKey(marker string, key gossh.PublicKey) bool {
 
 // revokedLine returns the line that revokes a key, or the authority of its certificate. It returns nil if there is none.
 func (h knownHosts) revokedLine(key gossh.PublicKey) *knownHost {
-	keys := []gossh.PublicKey{key}
-	if cert, ok := key.(*gossh.Certificate); ok {
-		keys = []gossh.PublicKey{cert.Key, cert.SignatureKey}
-	}
 	for _, k := range h {
-		if k.marker == "revoked" && k.parseKey() && slices.ContainsFunc(keys, func(key gossh.PublicKey) bool { return sameKey(k.key, key) }) {
+		if k.marker == "revoked" && k.parseKey() && revokes(k.key, key) {
 			return k
 		}
 	}
@@ -322,11 +318,7 @@ func (d *Dialer) rememberKey(e Endpoint, key gossh.PublicKey) {
 		d.log.Warn("new host key accepted for this session only", "host", name, "key", describeKey(key))
 		return
 	}
-	line := name
-	if e.HashKnownHosts {
-		line = knownhosts.HashHostname(name)
-	}
-	if err := appendKnownHost(e.UserKnownHostsFiles[0], line, key); err != nil {
+	if err := e.appendKnownHost(name, key); err != nil {
 		d.log.Warn("new host key accepted for this session only", "host", name, "key", describeKey(key), "error", err)
 		return
 	}
@@ -345,8 +337,12 @@ func (d *Dialer) knownHostsFiles(e Endpoint) []string {
 	return append(slices.Clone(e.UserKnownHostsFiles), filepath.Join(systemDir(), "ssh_known_hosts"), filepath.Join(systemDir(), "ssh_known_hosts2"))
 }
 
-// appendKnownHost adds a line to file, which it makes if need be, on a line of its own.
-func appendKnownHost(file, name string, key gossh.PublicKey) error {
+// appendKnownHost adds a key to the first known_hosts file of e, which it makes if need be, on a line of its own.
+func (e Endpoint) appendKnownHost(name string, key gossh.PublicKey) error {
+	if e.HashKnownHosts {
+		name = knownhosts.HashHostname(name)
+	}
+	file := e.UserKnownHostsFiles[0]
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
@@ -390,11 +386,8 @@ func (d *Dialer) verifyHostIP(e Endpoint, address net.Addr, key gossh.PublicKey)
 	return err
 }
 
-// fingerprintCommand returns the command that prints the fingerprint of a host's key of this type.
+// fingerprintCommand returns the command that prints the fingerprint of a host's key of this type. key is no certificate.
 func fingerprintCommand(key gossh.PublicKey) string {
-	if certificate, isCertificate := key.(*gossh.Certificate); isCertificate {
-		key = certificate.Key
-	}
 	kind, _, _ := strings.Cut(strings.TrimPrefix(key.Type(), "ssh-"), "-")
 	return "ssh-keygen -lf /etc/ssh/ssh_host_" + kind + "_key.pub"
 }

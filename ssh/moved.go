@@ -3,8 +3,6 @@ package ssh
 import (
 	"fmt"
 	"net/netip"
-
-	"golang.org/x/crypto/ssh/knownhosts"
 )
 
 // RememberMove adds the keys that are known for e to its first known_hosts file, under the host's new address. The old
@@ -29,11 +27,7 @@ func (d *Dialer) RememberMove(e Endpoint, to netip.Addr) (Endpoint, error) {
 		if isKnown = true; known.linesAbout(name).hasKey("", k.key) {
 			continue
 		}
-		host := name
-		if e.HashKnownHosts {
-			host = knownhosts.HashHostname(name)
-		}
-		if err := appendKnownHost(e.UserKnownHostsFiles[0], host, k.key); err != nil {
+		if err := e.appendKnownHost(name, k.key); err != nil {
 			return moved, fmt.Errorf("failed to add the host key for %s to known_hosts: %w", to, err)
 		}
 	}

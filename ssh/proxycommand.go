@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/internal/howto"
+	"clusterctl/internal/text"
 )
 
 // proxyConn is a connection over the standard input and output of a ProxyCommand.
@@ -128,10 +129,7 @@ func (c *proxyConn) explainEnd(err error) error {
 
 // printedText returns what the command has printed to its standard error, in the form of the end of a message.
 func (c *proxyConn) printedText() string {
-	if text := c.stderr.String(); text != "" {
-		return ": " + text
-	}
-	return ""
+	return text.OrNothing(": ", c.stderr.String())
 }
 
 // Close ends the connection, and the command with it.

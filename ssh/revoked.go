@@ -48,21 +48,25 @@ func hasRevoked(file string, key gossh.PublicKey) (bool, error) {
 	if bytes.HasPrefix(data, []byte("SSHKRL\n\x00")) {
 		return isInRevocationList(file, key)
 	}
-	plain, authority := key, gossh.PublicKey(nil)
-	if cert, ok := key.(*gossh.Certificate); ok {
-		plain, authority = cert.Key, cert.SignatureKey
-	}
 	for len(data) > 0 {
 		revoked, _, _, rest, err := gossh.ParseAuthorizedKey(data)
 		if err != nil {
 			break // no further key
 		}
-		if sameKey(revoked, plain) || authority != nil && sameKey(revoked, authority) {
+		if revokes(revoked, key) {
 			return true, nil
 		}
 		data = rest
 	}
 	return false, nil
+}
+
+// revokes reports whether a revoked key is the one that a host has shown, or the authority of its certificate.
+func revokes(revoked, shown gossh.PublicKey) bool {
+	if cert, ok := shown.(*gossh.Certificate); ok {
+		return sameKey(revoked, cert.Key) || sameKey(revoked, cert.SignatureKey)
+	}
+	return sameKey(revoked, shown)
 }
 
 func isInRevocationList(list string, key gossh.PublicKey) (bool, error) {

@@ -166,9 +166,7 @@ func skipTo(r *bufio.Reader, marker string) (said string, err error) {
 var ErrShellFailed = errors.New("the shell failed")
 
 // shellFailure makes an error match ErrShellFailed.
-type shellFailure struct{ error }
-
-func (e shellFailure) Unwrap() []error { return []error{e.error, ErrShellFailed} }
+func shellFailure(err error) error { return alsoMatching(err, ErrShellFailed) }
 
 var (
 	errGreeting       = errors.New("the login shell printed too much output at startup")
@@ -186,17 +184,17 @@ func startError(p *process, sudo bool, said string) error {
 	program, reason, _ := strings.Cut(text, ": ")
 	switch {
 	case sudo && (program == "sudo" || program == "sudo-rs"): // sudo-rs has its own name there up to 0.2.10
-		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errSudoRefused, reason)},
+		return &remedyError{shellFailure(fmt.Errorf("%w: %s", errSudoRefused, reason)),
 			howto.Step("Allow the user to run sudo without a password (NOPASSWD: ALL) or a terminal, or log in as root")}
 	case status == 127:
-		return &remedyError{shellFailure{fmt.Errorf("%w: %s", errCommandMissing, text)},
+		return &remedyError{shellFailure(fmt.Errorf("%w: %s", errCommandMissing, text)),
 			howto.Step("Install bash and coreutils on the host. With --sudo, sudo must be installed too")}
 	case status == 255: // ssh(1) exits with 255 if the connection fails
 		return sshExitError{fmt.Errorf("ssh exited with status 255: %s", text), p.stderr.String()}
 	case status < 0:
 		return fmt.Errorf("the session ended before bash started: %s", text)
 	}
-	return shellFailure{fmt.Errorf("bash failed to start (exit status %d): %s", status, text)}
+	return shellFailure(fmt.Errorf("bash failed to start (exit status %d): %s", status, text))
 }
 
 // Run runs c and returns its Result, also if the script fails. An error means that there is no Result.
@@ -362,7 +360,7 @@ func (s *Shell) endReason(err error) error {
 		return lost
 	}
 	if text := s.p.stderr.String(); text != "" {
-		return shellFailure{fmt.Errorf("the shell exited: %s", text)}
+		return shellFailure(fmt.Errorf("the shell exited: %s", text))
 	}
 	if errors.Is(err, io.EOF) {
 		return errors.New("the shell exited")

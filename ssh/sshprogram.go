@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,9 +107,7 @@ func (d *Dialer) programArgs(dest, jump string) (args []string, err error) {
 	if d.opts.AcceptNew {
 		args = append(args, "-o", "StrictHostKeyChecking=accept-new")
 	}
-	if user == "" {
-		user = d.opts.Login
-	}
+	user = cmp.Or(user, d.opts.Login)
 	if user != "" {
 		args = append(args, "-l", user)
 	}
