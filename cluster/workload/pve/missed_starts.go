@@ -2,11 +2,11 @@ package pve
 
 import (
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/ha"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
@@ -56,12 +56,8 @@ func DiagnoseMissedStarts(ps *problem.Problems, v *view.View) {
 func startCommands(n *view.Node, ids []string) []howto.Command {
 	var starts []howto.Command
 	for _, id := range ids {
-		tool := "qm"
-		kind, number, _ := strings.Cut(id, ":")
-		if kind == "ct" {
-			tool = "pct"
-		}
-		starts = append(starts, view.CommandOnNode(n, ssh.Quote(tool, "start", number)))
+		g := pveconf.GuestAt(id, n.Name)
+		starts = append(starts, view.CommandOnNode(n, ssh.Quote(g.Tool(), "start", g.Number)))
 	}
 	return starts
 }

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 var (
@@ -169,7 +170,7 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 
 // CheckUnfrozen finds those of the HA guests that are frozen, unless pve-ha-lrm is off on their node.
 func CheckUnfrozen(ps *problem.Problems, v *view.View, guests []string) {
-	frozen := ha.GuestsWhere(ha.Read(v).Guests, func(g ha.Guest) bool {
+	frozen := lists.Filter(ha.Read(v).Guests, func(g ha.Guest) bool {
 		isLRMOff := slices.ContainsFunc(v.Nodes, func(n view.Node) bool {
 			return n.Conf.Name == g.Node && (n.Facts == nil || !n.Facts.Units[ha.LrmUnit].Running())
 		})

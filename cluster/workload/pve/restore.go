@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/workload/pve/guest"
 	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 var (
@@ -91,11 +92,7 @@ func mergeLoginKeys(a *backupfile.Archive, machines []*node.Facts) []byte {
 		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasSuffix(line, " root@"+n.Label()) })
 	}
 	for _, f := range machines {
-		for line := range strings.SplitSeq(f.PVE.Files[node.PVEAuthorizedKeys], "\n") {
-			if !slices.Contains(lines, line) {
-				lines = append(lines, line)
-			}
-		}
+		lines = lists.AppendNew(lines, strings.Split(f.PVE.Files[node.PVEAuthorizedKeys], "\n")...)
 	}
 	return []byte(strings.Join(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), "\n") + "\n")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -98,13 +99,13 @@ func standaloneSide(n *view.Node) []side {
 	if !n.IsRead() || n.Facts.PVE == nil {
 		return nil
 	}
-	return []side{{on: n, homes: lists.SortedSet([]string{pveconf.HomeOf(n.Name), pveconf.HomeOf(n.Facts.Hostname)})}}
+	return []side{{on: n, homes: lists.SortedSet([]string{hosts.FirstLabel(n.Name), hosts.FirstLabel(n.Facts.Hostname)})}}
 }
 
 func (s Sides) otherHomes(own side) []string {
 	var homes []string
 	for _, name := range view.NamesWithParked(s.v) {
-		homes = append(homes, pveconf.HomeOf(name))
+		homes = append(homes, hosts.FirstLabel(name))
 	}
 	return lists.Without(lists.SortedSet(homes), own.homes)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/guest"
@@ -59,7 +60,7 @@ func (s Sides) findHarm(site *guest.Site) (found []harm.BrokenRule) {
 
 		for _, name := range slices.Sorted(maps.Keys(site.Inventory)) {
 			h := site.Inventory[name]
-			before.Homes = []string{pveconf.HomeOf(name)}
+			before.Homes = []string{hosts.FirstLabel(name)}
 			for _, c := range append(h.RunningConfigs(), h.Stopped...) {
 				switch g := pveconf.GuestAt(c.ID, name); {
 				case !slices.Contains(own.homes, g.Home):

@@ -335,11 +335,8 @@ func (s *Site) isArriving(g Running) bool {
 }
 
 func howToUnlock(g Running) string {
-	_, number, _ := strings.Cut(g.ID, ":")
-	if g.IsContainer() {
-		return "pct unlock " + number
-	}
-	return "qm unlock " + number
+	file := pveconf.GuestAt(g.ID, g.node)
+	return file.Tool() + " unlock " + file.Number
 }
 
 // AnyIn reports whether the cluster has any guest, running or not.

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/cluster/workload/pve/pveconf"
+	"clusterctl/internal/lists"
 )
 
 // ChoicesOfHA returns those of the online nodes among which HA chooses for a guest.
@@ -83,7 +84,7 @@ func lowestScore(nodes []string, score func(name string) int) string {
 // countLoad returns the score of each node under the basic scheduler.
 func (s *Site) countLoad(haState ha.State) map[string]int {
 	load := map[string]int{}
-	for _, g := range ha.GuestsWhere(haState.Guests, ha.Guest.TakesRoom) {
+	for _, g := range lists.Filter(haState.Guests, ha.Guest.TakesRoom) {
 		load[g.Node]++
 		load[g.Target]++
 	}

@@ -46,7 +46,7 @@ func readSimulations(t *testing.T, version string) (all []simulation) {
 func (c simulation) site(t *testing.T) *Site {
 	haState := ha.StateOf(&node.PVE{Files: c.Files})
 	guests := map[string][]string{}
-	for _, g := range ha.GuestsWhere(haState.Guests, ha.Guest.TakesRoom) {
+	for _, g := range lists.Filter(haState.Guests, ha.Guest.TakesRoom) {
 		guests[g.Node] = append(guests[g.Node], g.ID+"\nmemory: 16")
 	}
 	for id, name := range c.Unmanaged {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
@@ -28,7 +29,7 @@ func (s *Site) EstateOn(f *node.Facts) harm.Estate {
 		e.DB[pveconf.CronFile], e.DB[pveconf.UsersFile] = h.cronJobs, h.access
 	}
 	for name, h := range s.Inventory {
-		e.Retentions[pveconf.HomeOf(name)] = h.vzdump.Retention
+		e.Retentions[hosts.FirstLabel(name)] = h.vzdump.Retention
 	}
 	return e
 }

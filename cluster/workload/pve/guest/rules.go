@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/pveconf"
+	"clusterctl/internal/lists"
 )
 
 // haRules say where HA may run its guests. All maps but conflicts are by guest.
@@ -72,8 +73,7 @@ func decodeHARules(text string) (*haRules, error) {
 	rules := &haRules{map[string]nodeAffinity{}, map[string][]string{}, map[string][]string{}, map[string]string{}}
 	for name, byOption := range raw.Conflicts {
 		reasons := slices.Concat(slices.Collect(maps.Values(byOption))...)
-		slices.Sort(reasons)
-		rules.conflicts[name] = strings.Join(slices.Compact(reasons), "; ")
+		rules.conflicts[name] = strings.Join(lists.SortedSet(reasons), "; ")
 	}
 	for name, rule := range raw.Rules {
 		guests, isNegative := slices.Collect(maps.Keys(rule.Resources)), rule.Affinity == "negative"
@@ -98,9 +98,8 @@ func decodeHARules(text string) (*haRules, error) {
 }
 
 func addPartners(partners map[string][]string, id string, guests []string) {
-	all := slices.DeleteFunc(slices.Concat(partners[id], guests), func(other string) bool { return other == id })
-	slices.Sort(all)
-	partners[id] = slices.Compact(all)
+	all := lists.SortedSet(slices.Concat(partners[id], guests))
+	partners[id] = lists.Without(all, []string{id})
 }
 
 // haConfig is all that the admin has told HA.

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -291,7 +292,7 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, guests []string) {
 	if len(guests) == 0 || on == nil {
 		return
 	}
-	down := GuestsWhere(ha.Guests, func(g Guest) bool {
+	down := lists.Filter(ha.Guests, func(g Guest) bool {
 		isDown := slices.Contains([]string{"stopped", "error", "fence", "recovery"}, g.State)
 		return isDown && slices.Contains(guests, g.ID) && RequestedState(on.Facts.PVE, g.ID) == "started"
 	})

@@ -11,6 +11,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -154,7 +155,7 @@ func FindPauses(v *view.View) problem.Problems {
 				"the node is in HA maintenance mode (%s) and will not take over any guests", ha.DescribeDrain(name))
 		}
 		f := v.Node(name).Facts
-		frozen := GuestsWhere(ha.GuestsOn(name), Guest.IsFrozen)
+		frozen := lists.Filter(ha.GuestsOn(name), Guest.IsFrozen)
 		if isThawing := f != nil && f.Units[LrmUnit].Running(); len(frozen) > 0 && ha.Disarm == "" && !isThawing {
 			ps.Warn(problem.CodeHAGuest, name, howto.Step("Start HA on the node", howto.Tool("start", name)),
 				"HA has frozen %s; failover is not possible until HA is running on this node again", problem.AndList(GuestIDs(frozen)))

@@ -144,7 +144,7 @@ func stillVacantOps(j *view.Joining, nodes []string) []op.Op {
 	if j.Members == nil || !j.Members.IsPVE() {
 		return nil
 	}
-	own := GuestIDs(GuestsWhere(Read(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
+	own := GuestIDs(lists.Filter(Read(j.Members).Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) }))
 	return []op.Op{op.CheckNoHAGuests(own)}
 }
 
@@ -300,10 +300,10 @@ func VacancyCheckOps(v *view.View, nodes []string) []op.Op {
 		return nil
 	}
 	ha := Read(v)
-	staying := GuestsWhere(ha.Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) && !ha.isLeaving(g) })
+	staying := lists.Filter(ha.Guests, func(g Guest) bool { return slices.Contains(nodes, g.Node) && !ha.isLeaving(g) })
 	for _, name := range nodes {
 		if p := v.Node(name).Facts.PVE; p != nil && !p.Writable { // its copy may list guests that have left long ago
-			staying = append(staying, GuestsWhere(StateOf(p).Guests, func(g Guest) bool { return g.Involves(name) })...)
+			staying = append(staying, lists.Filter(StateOf(p).Guests, func(g Guest) bool { return g.Involves(name) })...)
 		}
 	}
 	return []op.Op{vacantExcept(staying)}

@@ -148,11 +148,6 @@ func (ha State) FindGuest(id string) int {
 	return i
 }
 
-// GuestsWhere returns the guests for which is holds.
-func GuestsWhere(guests []Guest, is func(Guest) bool) []Guest {
-	return lists.Filter(guests, is)
-}
-
 // GuestIDs returns the IDs of guests.
 func GuestIDs(guests []Guest) []string {
 	var ids []string
@@ -164,7 +159,7 @@ func GuestIDs(guests []Guest) []string {
 
 // GuestsOn returns the HA guests of a node.
 func (ha State) GuestsOn(name string) []Guest {
-	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.Node == name })
+	return lists.Filter(ha.Guests, func(g Guest) bool { return g.Node == name })
 }
 
 // Unmanaged returns those of the guests that are outside HA. Maintenance mode does not move them.
@@ -174,13 +169,13 @@ func (ha State) Unmanaged(ids []string) []string {
 
 // Started returns the guests that HA keeps running.
 func (ha State) Started() []Guest {
-	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.State == "started" })
+	return lists.Filter(ha.Guests, func(g Guest) bool { return g.State == "started" })
 }
 
 // Moving returns the guests that move from or to these nodes, or are queued to. Without nodes, it
 // returns all that move.
 func (ha State) Moving(nodes ...string) []Guest {
-	return GuestsWhere(ha.Guests, func(g Guest) bool {
+	return lists.Filter(ha.Guests, func(g Guest) bool {
 		return g.Target != "" && (len(nodes) == 0 || slices.ContainsFunc(nodes, g.Involves))
 	})
 }
@@ -200,14 +195,14 @@ func (ha State) IsDrained(name string) bool {
 // Pinned returns the guests that stay on a node in maintenance mode, because HA has found no other
 // node for them.
 func (ha State) Pinned(name string) []Guest {
-	return GuestsWhere(ha.GuestsOn(name), func(g Guest) bool {
+	return lists.Filter(ha.GuestsOn(name), func(g Guest) bool {
 		return ha.Nodes[name].WantsMaintenance && g.State == "started" && g.Target == "" && g.MaintenanceNode == name
 	})
 }
 
 // activeOn returns the guests for which pve-ha-lrm of a node waits before it exits.
 func (ha State) activeOn(name string) []Guest {
-	return GuestsWhere(ha.Guests, func(g Guest) bool { return g.Involves(name) && g.IsActive() })
+	return lists.Filter(ha.Guests, func(g Guest) bool { return g.Involves(name) && g.IsActive() })
 }
 
 // IgnoresGuestsOf reports whether HA is disarmed, and has not frozen the guests of a node. If

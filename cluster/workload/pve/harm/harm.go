@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/pmxcfs"
 	"clusterctl/cluster/workload/pve/pveconf"
@@ -196,7 +197,7 @@ func Report(ps *problem.Problems, found []BrokenRule) {
 func (e Estate) FindHarmOfMove(g pveconf.GuestFile, targets []string) []BrokenRule {
 	var homes []string
 	for _, target := range lists.Without(targets, []string{""}) {
-		homes = append(homes, pveconf.HomeOf(target))
+		homes = append(homes, hosts.FirstLabel(target))
 	}
 
 	before := Estate{DB: e.DB, Homes: []string{g.Home}, Retentions: e.Retentions}
@@ -209,7 +210,7 @@ func (e Estate) FindHarmOfMove(g pveconf.GuestFile, targets []string) []BrokenRu
 // ListedByJobsOf returns those of the guests that a job of a node has in its list or pool. HA leaves no other trace of a recovery.
 func (e Estate) ListedByJobsOf(name string, ids []string) (listed []string) {
 	for _, job := range e.DB.BackupJobs() {
-		if job.Text("node") == pveconf.HomeOf(name) && job.Text("vmid")+job.Text("pool") != "" {
+		if job.Text("node") == hosts.FirstLabel(name) && job.Text("vmid")+job.Text("pool") != "" {
 			listed = append(listed, lists.Filter(ids, func(id string) bool { return e.DB.Selects(job, pveconf.GuestAt(id, name).Number) })...)
 		}
 	}

@@ -33,10 +33,7 @@ type Settings struct {
 
 // String describes the migration for the admin.
 func (m Settings) String() string {
-	over := "the cluster network"
-	if m.Network != "" {
-		over = m.Network
-	}
+	over := cmp.Or(m.Network, "the cluster network")
 	how := map[string]string{"secure": "encrypted", "insecure": "unencrypted"}[m.Type]
 	return fmt.Sprintf("%s (%s), over %s", how, m.Type, over)
 }

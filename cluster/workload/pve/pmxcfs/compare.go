@@ -84,17 +84,6 @@ func (all Settings) UnlessDefaults() Settings {
 	return all
 }
 
-// Guests returns the ids of the guests among the settings, such as vm:100.
-func (all Settings) Guests() []string {
-	var ids []string
-	for _, s := range all {
-		if s.Kind == kindGuest {
-			ids = append(ids, s.Name)
-		}
-	}
-	return ids
-}
-
 // String lists all settings on one line: "storage nas, tank; backup job daily; user alice@pve (differs)".
 func (all Settings) String() string {
 	var out strings.Builder

@@ -101,7 +101,7 @@ func (db Database) Entries(file string) []pveconf.Entry {
 	if file == pveconf.StorageFile && !slices.ContainsFunc(pveconf.ParseEntries(text), isLocal) {
 		text = implicitStorage + "\n" + text
 	}
-	return slices.DeleteFunc(pveconf.ParseEntries(text), func(e pveconf.Entry) bool { return e.Kind == "" })
+	return pveconf.SectionsOf(text)
 }
 
 // FindEntry returns the section of a file that has an ID.

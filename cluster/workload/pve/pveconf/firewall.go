@@ -51,7 +51,7 @@ func (f firewallFile) Value(section, name string) string {
 
 // IsOn reports whether the firewall guards the node itself.
 func (f Firewall) IsOn() bool {
-	return cmp.Or(f.cluster.Value("options", "enable"), "0") != "0" && f.host.Value("options", "enable") != "0"
+	return f.cluster.IsEnabled() && f.host.Value("options", "enable") != "0"
 }
 
 // Connection is a new TCP connection to a management port of a node.

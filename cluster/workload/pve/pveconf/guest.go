@@ -5,6 +5,8 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"clusterctl/cluster/format/hosts"
 )
 
 // GuestNumber returns the VMID in the path of a guest's configuration.
@@ -89,11 +91,5 @@ type Volume struct {
 // GuestAt returns a guest such as vm:100 on a node. The result has no Path.
 func GuestAt(id, name string) GuestFile {
 	_, number, _ := strings.Cut(id, ":")
-	return GuestFile{ID: id, Number: number, Home: HomeOf(name)}
-}
-
-// HomeOf returns the name by which Proxmox VE knows a machine.
-func HomeOf(hostname string) string {
-	home, _, _ := strings.Cut(hostname, ".")
-	return home
+	return GuestFile{ID: id, Number: number, Home: hosts.FirstLabel(name)}
 }

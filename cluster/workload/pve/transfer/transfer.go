@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/format/guestid"
+	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -90,14 +91,14 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 
 	m.oldHomes = m.allHomes
 	for _, f := range joining {
-		m.oldHomes = lists.Without(m.oldHomes, []string{pveconf.HomeOf(f.Hostname)})
+		m.oldHomes = lists.Without(m.oldHomes, []string{hosts.FirstLabel(f.Hostname)})
 	}
 
 	cluster := maps.Clone(d.cluster)
 	var transfers []*transfer
 	for _, f := range joining {
 		t := &transfer{
-			merger: m, ps: ps, machine: f, home: pveconf.HomeOf(f.Hostname), data: d.data[f.Node],
+			merger: m, ps: ps, machine: f, home: hosts.FirstLabel(f.Hostname), data: d.data[f.Node],
 			source: maps.Clone(d.own[f.Node]), own: maps.Clone(d.own[f.Node]), cluster: cluster,
 		}
 		switch {
@@ -127,11 +128,11 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 func homesAfter(j *view.Joining) []string {
 	var homes []string
 	for _, f := range j.Facts {
-		homes = append(homes, pveconf.HomeOf(f.Hostname))
+		homes = append(homes, hosts.FirstLabel(f.Hostname))
 	}
 	if j.Members != nil {
 		for _, name := range view.NamesWithParked(j.Members) {
-			homes = append(homes, pveconf.HomeOf(name))
+			homes = append(homes, hosts.FirstLabel(name))
 		}
 	}
 	return lists.SortedSet(homes)
