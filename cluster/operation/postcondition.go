@@ -320,11 +320,9 @@ func (r *run) awaitMost(ctx context.Context, post node.Postcondition) error {
 		return err
 	}
 
-	var ps problem.Problems
-	ps.Add(problem.CodeNotQuorate, "", RemedyForQuorum(name, best.Total),
+	return problem.Refusal(problem.CodeNotQuorate, "", RemedyForQuorum(name, best.Total),
 		"the cluster is not quorate: %d of %d votes present, %d required; missing nodes: %s",
 		best.Total, best.Expected, best.Quorum, problem.AndList(missing))
-	return ps
 }
 
 // RemedyForQuorum returns a remedy for a cluster in which too few votes are present.

@@ -153,8 +153,6 @@ func checkLinkRemoval(stay []int, members []node.Member, seen session.Snapshot) 
 		return err
 	}
 
-	var ps problem.Problems
-	ps.Add(problem.CodeLinkDown, "", howto.Step("Repair the other links first"),
+	return problem.Refusal(problem.CodeLinkDown, "", howto.Step("Repair the other links first"),
 		"no other link currently connects all members: %s", missing)
-	return ps
 }

@@ -104,8 +104,7 @@ func (m *bareMachine) needPacemaker(member *node.Facts, installed []string) {
 	for _, family := range extraFamilies {
 		m.extras = append(m.extras, inFamily(installed, family)...)
 	}
-	slices.Sort(m.extras)
-	m.extras = slices.Compact(m.extras)
+	m.extras = lists.SortedSet(m.extras)
 }
 
 // installExtras tries to install the extras of one family.
@@ -158,9 +157,7 @@ func pacemakerPorts(ring []node.Ports) []node.Ports {
 	var all []node.Ports
 	for _, r := range ring {
 		for _, port := range op.PacemakerPorts() {
-			if p := (node.Ports{Network: r.Network, Protocol: "tcp", From: port, To: port}); !slices.Contains(all, p) {
-				all = append(all, p)
-			}
+			all = lists.AppendNew(all, node.Ports{Network: r.Network, Protocol: "tcp", From: port, To: port})
 		}
 	}
 	return all

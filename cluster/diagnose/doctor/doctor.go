@@ -199,6 +199,13 @@ func (d *diagnosis) add(r rank, code problem.Code, n *view.Node, remedy howto.Re
 	return c
 }
 
+// addRisks adds a warning for each problem. n is as for add.
+func (d *diagnosis) addRisks(n *view.Node, found problem.Problems) {
+	for _, p := range found {
+		d.add(rankRisk, p.Code, n, p.Remedy, "%s", p.Message).asWarning()
+	}
+}
+
 func (c *RootCause) addEvidence(lines ...string) *RootCause {
 	for _, l := range lines {
 		if l, _, _ = strings.Cut(l, "\n"); l != "" {

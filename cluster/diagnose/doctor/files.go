@@ -338,7 +338,5 @@ func (d *diagnosis) findCsync2Drift() {
 	if slices.ContainsFunc(d.v.ReachedFacts(), func(f *node.Facts) bool { return f.UID != 0 }) {
 		return // findLoginFaults reports why files cannot be read
 	}
-	for _, p := range advice.CompareCsync2(d.v) {
-		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
-	}
+	d.addRisks(nil, advice.CompareCsync2(d.v))
 }

@@ -394,9 +394,7 @@ func (d *diagnosis) findSharedNICs() {
 	d.eachExamined(func(n *view.Node, _ *node.Symptoms) {
 		var found problem.Problems
 		machine.WarnOfSharedNICs(&found, *n.Conf, n.Facts)
-		for _, p := range found {
-			d.add(rankRisk, p.Code, n, p.Remedy, "%s", p.Message).asWarning()
-		}
+		d.addRisks(n, found)
 	})
 }
 

@@ -62,9 +62,7 @@ func (d *diagnosis) findOverwrittenFiles() {
 	if len(members) == 0 {
 		return
 	}
-	for _, n := range members {
-		d.overwritten = append(d.overwritten, n.Name)
-	}
+	d.overwritten = view.NamesOf(members)
 	first := members[0]
 	has, runs := first.Facts.Conf.File.ConfigVersion(), first.Facts.SeenState().Version
 	useFile := howto.OrIf("To keep the file instead and discard the last change, copy the file to all nodes",

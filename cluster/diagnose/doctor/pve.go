@@ -123,16 +123,12 @@ func (d *diagnosis) findFormerNames() {
 	if d.hasCode(problem.CodeRunning) || d.hasCode(problem.CodeUnfinished) { // the operation may be a rename
 		return
 	}
-	for _, p := range pve.FindFormerNames(d.v) {
-		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
-	}
+	d.addRisks(nil, pve.FindFormerNames(d.v))
 }
 
 // findStrayGuests finds guests that are configured on a node which the cluster does not have.
 func (d *diagnosis) findStrayGuests() {
-	for _, p := range pve.FindStrayGuests(d.v) {
-		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
-	}
+	d.addRisks(nil, pve.FindStrayGuests(d.v))
 }
 
 // findLeftKeyCopies finds the copy of root's keys that an interrupted operation has left behind.

@@ -47,9 +47,7 @@ func (d *diagnosis) findWatchdogTimeouts() {
 	var found problem.Problems
 	pacemaker.CheckSBDTimeouts(&found, d.v, d.v.Conf)
 	ha.DiagnoseToken(&found, d.v)
-	for _, p := range found {
-		d.add(rankRisk, p.Code, nil, p.Remedy, "%s", p.Message).asWarning()
-	}
+	d.addRisks(nil, found)
 }
 
 // findDrainedNodes finds the nodes that upgrade, reboot or stop --poweroff has left in Pacemaker's standby. --fix leaves

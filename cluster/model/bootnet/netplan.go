@@ -44,9 +44,8 @@ func parseNetplan(r *reader) netplan {
 	m := netplan{filesWith: map[string][]string{}, isRecent: r.Optional("netplan-recent", "bash", noMatch) != ""}
 	for line := range strings.Lines(r.Optional("netplan-keys", "search the netplan files")) {
 		file, key, _ := strings.Cut(line, ":")
-		if key = strings.Trim(key, "\"': \t\r\n"); !slices.Contains(m.filesWith[key], file) {
-			m.filesWith[key] = append(m.filesWith[key], file)
-		}
+		key = strings.Trim(key, "\"': \t\r\n")
+		m.filesWith[key] = lists.AppendNew(m.filesWith[key], file)
 	}
 	var err error
 	if m.definitions, err = parseDefinitions(r.Optional("netplan", "netplan get")); err != nil {
