@@ -288,8 +288,8 @@ seq 20 >&2; echo "SAYS" >&2; exit 100`
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // it waits
-			script := "exec 2>&1; (" + strings.Replace(node.PrepareScript, "patience=60", "patience="+c.patience, 1) + `run_commands "$@") || :`
-			out := nodetest.RunScript(t, script, map[string]string{c.program: strings.NewReplacer("FREE", c.free, "SAYS", c.says).Replace(isLocked)}, "4", "packages", c.program, "install", "corosync")
+			script := "exec 2>&1; (" + strings.Replace(node.PrepareScript, "patience=60", "patience="+c.patience, 1) + `run_quietly "$@") || :`
+			out := nodetest.RunScript(t, script, map[string]string{c.program: strings.NewReplacer("FREE", c.free, "SAYS", c.says).Replace(isLocked)}, "packages", c.program, "install", "corosync")
 			if string(out) != c.want {
 				t.Errorf("it says %q, not %q", out, c.want)
 			}
@@ -315,7 +315,7 @@ func TestRulesAreKeptForTheNextBoot(t *testing.T) {
 			for _, step := range []struct{ command, want string }{
 				{"keep_rule", c.after}, {"keep_rule", c.after}, {"forget_rule", c.undone}, {"forget_rule", c.undone}, // op resume repeats a step
 			} {
-				nodetest.RunScript(t, node.PrepareScript+`run_commands "$@" || :`, map[string]string{"nft": c.nft}, "3", step.command, file, rule)
+				nodetest.RunScript(t, node.PrepareScript+`run_quietly "$@" || :`, map[string]string{"nft": c.nft}, step.command, file, rule)
 				if got, err := os.ReadFile(file); err != nil || string(got) != step.want {
 					t.Errorf("after %s it has %q, not %q", step.command, got, step.want)
 				}
@@ -337,8 +337,8 @@ func TestPackageManagersAreRunSafely(t *testing.T) {
 		"the journal's umask":     {"apt-get", `[ "$(umask)" = 0022 ]`, "0\n"},
 		"needrestart after a run": {"apt-get", `[ -n "$NEEDRESTART_SUSPEND" ]`, "0\n"},
 	} {
-		script := node.PrepareScript + `umask 077; run_commands "$@"; echo $?`
-		out := nodetest.RunScript(t, script, map[string]string{c.program: c.does}, "4", "packages", c.program, "install", "corosync")
+		script := node.PrepareScript + `umask 077; run_quietly "$@"; echo $?`
+		out := nodetest.RunScript(t, script, map[string]string{c.program: c.does}, "packages", c.program, "install", "corosync")
 		if string(out) != c.want {
 			t.Errorf("%s: exit code %s", name, out)
 		}

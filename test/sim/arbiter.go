@@ -276,10 +276,13 @@ func (w *World) Device(algorithm string, machines ...string) error {
 	if err != nil {
 		return err
 	}
-	text, err := deviceSpec(algorithm).Configure(f)
-	if err != nil {
+	if err := deviceSpec(algorithm).WriteDevice(f); err != nil {
 		return err
 	}
+	if err := f.BumpVersion(); err != nil {
+		return err
+	}
+	text := f.Bytes()
 	for _, name := range machines {
 		m := w.machines[name]
 		m.SetFile(node.ConfPath, string(text))

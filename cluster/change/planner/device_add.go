@@ -188,10 +188,10 @@ func (r *rollout) planDevice(s DeviceSpec) error {
 	// Without an offline node, the members have quorum until the device votes. It is then better that it starts with all its
 	// votes: if a later reload reached only a minority, that could get them while the majority has quorum without them.
 	startsWithoutVotes := s.Algorithm == "lms" && len(r.members) < len(r.conf.Config().Nodes)
-	first := s.writeDevice
+	first := s.WriteDevice
 	if startsWithoutVotes {
 		first = func(f *corosyncconf.File) error {
-			if err := s.writeDevice(f); err != nil {
+			if err := s.WriteDevice(f); err != nil {
 				return err
 			}
 			return f.Root().Section("quorum").Section("device").Set("votes", "0")
@@ -266,20 +266,8 @@ func (r *rollout) deviceVotesOn(members []node.Member) *node.Postcondition {
 	return post
 }
 
-// Configure returns the configuration f with the quorum device in it, under the next version.
-func (s DeviceSpec) Configure(f *corosyncconf.File) ([]byte, error) {
-	f = f.Clone()
-	if err := s.writeDevice(f); err != nil {
-		return nil, err
-	}
-	if err := f.BumpVersion(); err != nil {
-		return nil, err
-	}
-	return f.Bytes(), nil
-}
-
-// writeDevice adds the device to a corosync.conf. It removes the settings that exclude a device.
-func (s DeviceSpec) writeDevice(f *corosyncconf.File) error {
+// WriteDevice adds the device to a corosync.conf. It removes the settings that exclude a device.
+func (s DeviceSpec) WriteDevice(f *corosyncconf.File) error {
 	if f.Config().Quorum.TwoNode {
 		if err := f.SetTwoNode(false); err != nil {
 			return err

@@ -33,14 +33,6 @@ run_with_name() {
   run_quietly "$1" "${words[@]}" || return 1
 }
 
-# run_commands (COUNT WORD...)...: runs commands until one fails.
-run_commands() {
-  while [ $# -gt 0 ]; do
-    run_quietly "${@:2:$1}" || return
-    shift "$(($1 + 1))"
-  done
-}
-
 # download_packages MANAGER PACKAGE...: downloads packages and installs nothing.
 download_packages() {
   case $1 in
