@@ -254,9 +254,8 @@ func (r request) operationObstacles(ctx context.Context) problem.Problems {
 
 	left := o.Left(undoes)
 	if !undoes && (o.State == operation.StateUndoing || o.CheckResume() != nil || r.awaitsStoppedNode(left)) {
-		ps.Add(problem.CodeUnfinished, "", howto.Step("Roll back the operation", howto.Tool("op", "undo", o.ID)),
+		return problem.Refusal(problem.CodeUnfinished, "", howto.Step("Roll back the operation", howto.Tool("op", "undo", o.ID)),
 			"operation %s can no longer be resumed", o.ID)
-		return ps
 	}
 	if r.nodes == nil {
 		return nil

@@ -307,7 +307,7 @@ func (l *Leftovers) removeFromEntries(file, node string) {
 			e = endedReplication(e)
 			e.Lines = append(e.Lines, "\n")
 		case file == "jobs.cfg":
-			if _, of := e.Value("node"); of == node {
+			if e.Text("node") == node {
 				l.noteRemaining(node, howto.Step("Under Datacenter > Backup, assign the job to another node or remove it"),
 					"job %s is restricted to this node", e.ID)
 			}

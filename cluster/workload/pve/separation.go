@@ -274,11 +274,9 @@ func sharedStorage(n *view.Node) []string {
 	}
 	var shared []string
 	for _, e := range pveconf.ParseEntries(n.Facts.PVE.Files["storage.cfg"]) {
-		_, says := e.Value("shared")
-		_, off := e.Value("disable")
-		_, nodes := e.Value("nodes")
-		only := pveconf.SplitList(nodes)
-		if (says == "1" || says == "" && slices.Contains(pveconf.ShareableTypes, e.Kind)) && off != "1" &&
+		says := e.Text("shared")
+		only := pveconf.SplitList(e.Text("nodes"))
+		if (says == "1" || says == "" && slices.Contains(pveconf.ShareableTypes, e.Kind)) && e.Text("disable") != "1" &&
 			(len(only) == 0 || slices.Contains(only, n.Name) && len(only) > 1) {
 			shared = append(shared, e.ID)
 		}

@@ -77,8 +77,7 @@ func FindStrayGuests(v *view.View) problem.Problems {
 	}
 	var ps problem.Problems
 	for _, name := range slices.Sorted(maps.Keys(l.pve.Homes)) {
-		isOwned := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return ownsName(n, name) }) || v.FindParked(name) != nil
-		if isOwned || nodeOnceCalled(v, l.pve, name) != "" { // FindFormerNames reports the second case
+		if isNameInUse(v, name) || nodeOnceCalled(v, l.pve, name) != "" { // FindFormerNames reports the second case
 			continue
 		}
 		for _, file := range guest.FilesOn(l.pve, name) {

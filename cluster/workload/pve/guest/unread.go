@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/text"
@@ -25,9 +24,7 @@ func (s *Site) StartRisks(g Running, nodes []string) []risk.Risk {
 
 // MigrationRisks returns why it is not known whether the guests of a forecast arrive. Warnings are no reason to stay.
 func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []risk.Risk, warnings problem.Problems) {
-	online := slices.DeleteFunc(s.v.Names(), func(name string) bool {
-		return slices.Contains(stopping, name) || s.HA.Nodes[name] != ha.Node{State: "online"}
-	})
+	online := s.onlineWithout(stopping)
 	var changingVendor, noWayBack []string
 	for _, fate := range fates {
 		g, isMigrating := s.migratingGuest(fate)

@@ -211,7 +211,7 @@ func RequestedOn(p *node.PVE, name string) []string {
 	for _, e := range pveconf.ParseEntries(p.Files[pveconf.HAResourcesFile]) {
 		id := e.Kind + ":" + e.ID
 		isHere := slices.ContainsFunc(p.Homes[name], func(file string) bool { return pveconf.GuestIDOf(file) == id })
-		if _, state := e.Value("state"); isHere && state != "ignored" && state != "disabled" {
+		if state := e.Text("state"); isHere && state != "ignored" && state != "disabled" {
 			ids = append(ids, id)
 		}
 	}
@@ -221,7 +221,7 @@ func RequestedOn(p *node.PVE, name string) []string {
 // RequestedState returns the state that resources.cfg asks for a guest: started, stopped, disabled or ignored.
 func RequestedState(p *node.PVE, id string) string {
 	for _, e := range pveconf.ParseEntries(p.Files[pveconf.HAResourcesFile]) {
-		if _, state := e.Value("state"); e.Kind+":"+e.ID == id && slices.Contains([]string{"stopped", "disabled", "ignored"}, state) {
+		if state := e.Text("state"); e.Kind+":"+e.ID == id && slices.Contains([]string{"stopped", "disabled", "ignored"}, state) {
 			return state
 		}
 	}
