@@ -73,7 +73,8 @@ func (t *transfer) pin(resource pveconf.Entry, homes []string) op.Transfer {
 	}
 
 	newEntry := func(kind string) pveconf.Entry {
-		return pveconf.Entry{kind, name, []string{kind + ": " + name + "\n"}}.WithValue("nodes", strings.Join(homes, ","))
+		added := pveconf.Entry{Kind: kind, ID: name, Lines: []string{kind + ": " + name + "\n"}}
+		return added.WithValue("nodes", strings.Join(homes, ","))
 	}
 	if t.usesHARules() {
 		rule := newEntry("node-affinity").WithValue("resources", resource.Kind+":"+resource.ID).WithValue("strict", "1")
