@@ -46,7 +46,7 @@ linters:
           deny:
             - {pkg: golang.org/x/crypto/ssh, desc: only package ssh speaks SSH}
         cobra:
-          files: ["!**/cmd/**"]
+          files: ["!**/cmd/**", "!**/test/clusterlab/*.go"]
           deny:
             - {pkg: github.com/spf13/cobra, desc: only commands parse flags}
         tables:

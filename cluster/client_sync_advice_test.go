@@ -8,7 +8,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
@@ -135,7 +134,7 @@ func TestUnusedKeysDoNotPreventEncryption(t *testing.T) {
 	w.MustRun(t, p, err)
 
 	encrypt := planner.ConfSpec{What: "encrypt", Edit: crypto("aes256", "sha256"), Restart: true}
-	_, err = planner.Conf(encrypt, (*view.View)(w.View(t)))
+	_, err = planner.Conf(encrypt, w.View(t))
 	if ps := problem.ProblemsOf(err); len(ps) != 1 || !slices.Equal(ps[0].Remedy.Lines(), []string{"clusterctl conf sync --from n1"}) {
 		t.Errorf("without a new key: %v", err)
 	}

@@ -237,21 +237,19 @@ func (s *scriptedCluster) killAt(name string, isLast func(op.Op) bool) {
 
 func (s *scriptedCluster) failToStart(name string) {
 	s.Machine(name).Fail = func(_ node.Note, o op.Op) error {
-		if startsUnit("corosync")(o) {
+		if startsCorosync(o) {
 			return errors.New("it broke")
 		}
 		return nil
 	}
 }
 
-func startsUnit(unit string) func(op.Op) bool {
-	return func(o op.Op) bool { return o.Unit == unit && op.Means(op.StartsUnit, o) }
-}
+func startsCorosync(o op.Op) bool { return o.Unit == "corosync" && op.Means(op.StartsUnit, o) }
 
 func TestUndoingAKilledCreateNeedsNoConsent(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		s := &scriptedCluster{World: sim.New("n1"), t: t}
-		s.killAt("n1", startsUnit("corosync"))
+		s.killAt("n1", startsCorosync)
 		s.expect(cli.ExitPartial, "create prod n1 --link 10.0.0.0/24 --timeout 10m")
 		s.Settle()
 		if rt := s.Machine("n1").Runtime(); rt == nil || !rt.Quorum.Quorate {
@@ -290,7 +288,7 @@ func TestANodeThatFailsToStartBesideARunningPacemakerHoldsNobodyUp(t *testing.T)
 func TestAResumedStartStopsBeforeAFencingAndCanBeRepeated(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		s := stoppedPacemakerCluster(t, 3, "--all")
-		s.killAt("n1", startsUnit("corosync"))
+		s.killAt("n1", startsCorosync)
 		s.expect(cli.ExitPartial, "start --all --timeout 10m")
 		s.Machine("n3").Stop("corosync")
 		s.failToStart("n3")

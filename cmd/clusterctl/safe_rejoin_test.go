@@ -55,7 +55,7 @@ func TestARiskyResumeCopiesTheDatabasesToo(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		s := newScriptedCluster(t, 3, "", (*sim.Machine).Virtualize)
 		s.expect(cli.ExitOK, "stop n3 --yes")
-		s.killAt("n3", startsUnit("corosync"))
+		s.killAt("n3", startsCorosync)
 		s.run("start n3 --timeout 10m")
 		s.Machine("n3").Stop("corosync")
 

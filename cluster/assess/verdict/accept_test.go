@@ -9,7 +9,6 @@ import (
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/crm"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/test/sim"
@@ -38,7 +37,7 @@ func TestAnAcceptedOutageIsNoReasonToStay(t *testing.T) {
 }
 
 func TestAFailCountHasTheWordOfWhatIf(t *testing.T) {
-	v := (*view.View)(newSite(t, 3).View(t))
+	v := newSite(t, 3).View(t)
 	stop := risk.Stop{Purpose: risk.StayOff, Nodes: []string{"n1"}}
 	evidence := verdict.Evidence{Resources: pacemaker.Forecast{Stranded: []pacemaker.Stranded{{Move: crm.Move{Resource: "db"}, IsFault: true}}}}
 	mentions(t, "ok-to-stop", verdict.Of(v, stop, evidence).Reasons(), "--accept cannot-fail-over:db")
@@ -52,7 +51,7 @@ func TestAFailCountHasTheWordOfWhatIf(t *testing.T) {
 }
 
 func TestAPlanWarnsOfAnUnreadSettingAndNoOutageRefuses(t *testing.T) {
-	v := (*view.View)(newSite(t, 3).View(t))
+	v := newSite(t, 3).View(t)
 	known := risk.Settings{Kind: "option", Modelled: []string{"delay"}, Harmless: map[string]string{"log-*": "only for logs"}}
 	evidence := verdict.Evidence{Resources: pacemaker.Forecast{Risks: known.Unread("db", "delay", "log-level", "magic")}}
 	stop := risk.Stop{Purpose: risk.StayOff, Nodes: []string{"n1"}}

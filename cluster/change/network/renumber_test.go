@@ -46,7 +46,7 @@ type renumberCase struct {
 
 func (c renumberCase) plan(t *testing.T) (*node.Plan, error) {
 	t.Helper()
-	v := (*view.View)(clustertest.Running(t, 3, 3, c.conf).View(t))
+	v := clustertest.Running(t, 3, 3, c.conf).View(t)
 	uses := network.ParseAddressUses(usesAnswer("", c.uses...))
 	if c.failing != "" {
 		uses = network.ParseAddressUses(bytes.Replace(usesAnswer(""), []byte(c.failing+" 0"), []byte(c.failing+" 137"), 1))

@@ -221,7 +221,7 @@ func TestAnMTUForOneNodeIsComparedWithTheOthers(t *testing.T) {
 	})
 	s := set("eno1", 9000)
 	s.Confirm = time.Minute
-	if p, err := network.PlanChange(s, (*view.View)(clustertest.Running(t, 3, 3, nil).View(t)),
+	if p, err := network.PlanChange(s, clustertest.Running(t, 3, 3, nil).View(t),
 		networksOf(plainNetwork)); err != nil || len(p.Notes) > 0 {
 		t.Errorf("all nodes at once: %+v, %v", p, err)
 	}

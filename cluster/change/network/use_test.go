@@ -9,7 +9,6 @@ import (
 
 	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/corosyncconf"
@@ -33,7 +32,7 @@ func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
 		"clusterctl uses to connect":    {"eno2", []string{"login", "10.0.7.9 40000 10.0.7.1 22"}},
 		"configured in a sourced file":  {"eno2", []string{"interfaces", clustertest.TwoCards + "iface eno2 inet6 manual\n"}},
 	} {
-		_, err := network.PlanChange(onFirstNode(network.RemoveInterface, tt.name), (*view.View)(clustertest.ByName(t, "10.0.0.2")), clustertest.FirstNetwork(t, tt.more...))
+		_, err := network.PlanChange(onFirstNode(network.RemoveInterface, tt.name), clustertest.ByName(t, "10.0.0.2"), clustertest.FirstNetwork(t, tt.more...))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want one with %q", err, want)
 		}
@@ -43,7 +42,7 @@ func TestAnInterfaceInUseIsNotRemoved(t *testing.T) {
 func TestThePlanFollowsANodeToItsNewAddress(t *testing.T) {
 	s := onFirstNode(network.SetInterface, "eno2")
 	s.Network = netip.MustParsePrefix("10.0.8.0/24")
-	p, err := network.PlanChange(s, (*view.View)(clustertest.ByName(t, "10.0.0.2")), clustertest.FirstNetwork(t, "login", "10.0.7.9 40000 10.0.7.1 22"))
+	p, err := network.PlanChange(s, clustertest.ByName(t, "10.0.0.2"), clustertest.FirstNetwork(t, "login", "10.0.7.9 40000 10.0.7.1 22"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +63,7 @@ func TestHAStopsBeforeTheOnlyLinkIsInterrupted(t *testing.T) {
 		}
 		s := onFirstNode(network.SetInterface, "eno1")
 		s.MTU, s.Force = 9000, true // --force changes nothing about that
-		if p, err = network.PlanChange(s, (*view.View)(w.View(t)), clustertest.FirstNetwork(t)); err != nil {
+		if p, err = network.PlanChange(s, w.View(t), clustertest.FirstNetwork(t)); err != nil {
 			t.Fatal(err)
 		}
 		first, last := p.Steps[0].Do, p.Steps[len(p.Steps)-1].Do
@@ -131,7 +130,7 @@ func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
 func TestApplyWarnsThatProxmoxActivatesARolledBackFile(t *testing.T) {
 	networks := clustertest.FirstNetwork(t, "pending", clustertest.TwoCards+"\tmtu 1400\n")
 	for isPVE, w := range map[bool]*clustertest.World{true: clustertest.WithPVE(t, 3, 3), false: clustertest.Running(t, 3, 3, nil)} {
-		p, err := network.PlanFile(network.File{Nodes: []string{"n1"}, Confirm: 30 * time.Second}, (*view.View)(w.View(t)), networks)
+		p, err := network.PlanFile(network.File{Nodes: []string{"n1"}, Confirm: 30 * time.Second}, w.View(t), networks)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -148,7 +147,7 @@ func TestAResumeStopsHAAgainUnlessTheTrialIsStillRunning(t *testing.T) {
 	w.Machine("n1").Guard()
 	s := onFirstNode(network.SetInterface, "eno1")
 	s.MTU = 9000
-	if p, err = network.PlanChange(s, (*view.View)(w.View(t)), clustertest.FirstNetwork(t)); err != nil {
+	if p, err = network.PlanChange(s, w.View(t), clustertest.FirstNetwork(t)); err != nil {
 		t.Fatal(err)
 	}
 	for _, step := range []string{"try-1", "keep-1"} {

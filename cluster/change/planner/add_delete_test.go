@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
@@ -105,7 +104,7 @@ func TestNodesThatAreDownLeaveFirst(t *testing.T) {
 			w.Machine("n2").SetFile(node.KeyPath, "another one")
 			w.Trouble = func(trouble string) { t.Errorf("quorum: %s", trouble) }
 			// With another file and another key, a Client would take n2 for a machine of another cluster.
-			p, err := planner.Delete(planner.DeleteSpec{Nodes: order}, (*view.View)(w.View(t)))
+			p, err := planner.Delete(planner.DeleteSpec{Nodes: order}, w.View(t))
 			if err != nil {
 				t.Fatal(err)
 			}

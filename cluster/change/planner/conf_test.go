@@ -13,7 +13,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
@@ -356,7 +355,7 @@ func TestConfDoesNotEncryptWithKeysThatDiffer(t *testing.T) {
 	s := planner.ConfSpec{What: "encrypt", Edit: func(f *corosyncconf.File) error {
 		return errors.Join(f.Root().Section("totem").Set("crypto_cipher", "aes256"), f.Root().Section("totem").Set("crypto_hash", "sha256"))
 	}}
-	_, err := planner.Conf(s, (*view.View)(w.View(t))) // a Client would make a new key
+	_, err := planner.Conf(s, w.View(t)) // a Client would make a new key
 	if ps := problem.ProblemsOf(err); len(ps) == 0 || ps[0].Code != problem.CodeKeyDrift {
 		t.Errorf("got %v", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/problem"
 	"clusterctl/test/clustertest"
 )
@@ -15,7 +14,7 @@ func TestDrainOfflineWarnsOfANodeThatBootsWithQuorum(t *testing.T) {
 		w.Lose("n2")
 
 		var ps problem.Problems
-		if planner.WarnOfReturnWithQuorum(&ps, (*view.View)(w.View(t))); ps.HasCode(problem.CodeGuests, "n2") != want {
+		if planner.WarnOfReturnWithQuorum(&ps, w.View(t)); ps.HasCode(problem.CodeGuests, "n2") != want {
 			t.Errorf("%s: got %v", setting, ps)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func TestANodeIsNotLockedOutIfAFileOfTheFailedPlanGivesItQuorum(t *testing.T) {
 	for votes, isRefused := range map[string]bool{"2": false, "3": true} {
 		w := clustertest.Running(t, 3, 3, nil)
-		edit := clustertest.Setting("nodelist.node[n3].quorum_votes="+votes)
+		edit := clustertest.Setting("nodelist.node[n3].quorum_votes=" + votes)
 		failed, err := planner.Conf(planner.ConfSpec{What: "change the votes", Edit: edit}, w.View(t))
 		if err != nil {
 			t.Fatal(err)

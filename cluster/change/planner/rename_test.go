@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -44,7 +43,7 @@ func TestRenameRefusesAndWarns(t *testing.T) {
 		"a third name":           {node: "n2", to: "db2", hostname: "web", want: "the host name is web"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))
+			v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 			if c.hostname != "" {
 				v.Node("n2").Facts.Hostname = c.hostname
 			}
@@ -65,7 +64,7 @@ func TestRenameRefusesAndWarns(t *testing.T) {
 }
 
 func TestRenameKeepsTheDomainAndBothNamesResolveMeanwhile(t *testing.T) {
-	v := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t))
+	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 	v.Node("n2").Facts.Hostname = "n2.example.com"
 	survey := planner.NameSurvey{Hosts: machine.HostsFiles{"n1": []byte("10.0.0.1 n1\n10.0.0.2 n2.example.com n2")}}
 	p, err := planner.Rename(planner.RenameSpec{Node: "2", Name: "db2"}, v, survey)
@@ -91,7 +90,7 @@ func TestRenameKeepsTheDomainAndBothNamesResolveMeanwhile(t *testing.T) {
 
 func TestRenameLeavesHostNamesThatAreNotTheNodesOwn(t *testing.T) {
 	for _, hostname := range []string{"localhost.localdomain", "n1"} {
-		v := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t))
+		v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 		v.Node("n2").Facts.Hostname = hostname
 		survey := planner.NameSurvey{Hosts: machine.HostsFiles{"n1": []byte("127.0.0.1 localhost\n10.0.0.1 n1\n10.0.0.2 n2\n")}}
 		p, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, survey)
@@ -102,7 +101,7 @@ func TestRenameLeavesHostNamesThatAreNotTheNodesOwn(t *testing.T) {
 }
 
 func TestRenameDoesNotGiveTheNameToAFormerAddress(t *testing.T) {
-	v := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t))
+	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 	survey := planner.NameSurvey{Hosts: machine.HostsFiles{"n1": []byte("10.0.0.9 old\n10.0.0.2 n2\n")}}
 	_, err := planner.Rename(planner.RenameSpec{Node: "old", Name: "n2"}, v, survey)
 	if !problem.ProblemsOf(err).HasCode(problem.CodeNames, "n1") {
@@ -117,7 +116,7 @@ func TestSBDGetsTheNewNameAndLosesItInARollback(t *testing.T) {
 		{"n2.example.com", disk, disk + "SBD_OPTS=\"-n db2\"\n"},
 		{"n2", disk, ""},
 	} {
-		v := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t))
+		v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 		v.Node("n2").Facts.Hostname = c.hostname
 		p, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, onN2(path, c.settings))
 		if err != nil {
@@ -138,7 +137,7 @@ func TestSBDGetsTheNewNameAndLosesItInARollback(t *testing.T) {
 func TestRenameFinishesOnlyWhatIsLeft(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	plan := func() *node.Plan {
-		p, err := planner.Rename(planner.RenameSpec{Node: "old", Name: "n2"}, (*view.View)(w.ExaminedView(t)), planner.NameSurvey{})
+		p, err := planner.Rename(planner.RenameSpec{Node: "old", Name: "n2"}, w.ExaminedView(t), planner.NameSurvey{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -160,7 +159,7 @@ func TestAnEditOfANameWarnsWhereOthersKeepIt(t *testing.T) {
 		return f.Root().Section("nodelist").Sections("node")[1].Set("name", "db2")
 	}
 	for want, w := range map[bool]*clustertest.World{true: clustertest.WithPVE(t, 3, 3), false: clustertest.Running(t, 3, 3, nil)} {
-		p, err := planner.Conf(planner.ConfSpec{Edit: edit, Restart: true}, (*view.View)(w.ExaminedView(t)))
+		p, err := planner.Conf(planner.ConfSpec{Edit: edit, Restart: true}, w.ExaminedView(t))
 		if err != nil || p.Notes.HasCode(problem.CodeHostname, "n2") != want {
 			t.Errorf("want a warning: %v; got %+v, %v", want, p, err)
 		}

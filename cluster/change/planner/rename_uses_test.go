@@ -11,7 +11,6 @@ import (
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/search"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/test/clustertest"
 )
@@ -77,7 +76,7 @@ func TestRenameRefusesWhatWouldBreakUnlessItIsAccepted(t *testing.T) {
 		"a script keeps hosts":      {atBoot("cp /etc/hosts /srv/etc/hosts; echo a >>/etc/hosts"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v, spec := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t)), planner.RenameSpec{Node: "n2", Name: "db2"}
+			v, spec := clustertest.Running(t, 3, 3, nil).ExaminedView(t), planner.RenameSpec{Node: "n2", Name: "db2"}
 			c.survey.Hosts = machine.HostsFiles{"n1": []byte("10.0.0.2 n2.example.com n2\n")}
 			p, err := planner.Rename(spec, v, c.survey)
 			if err != nil {
@@ -91,7 +90,7 @@ func TestRenameRefusesWhatWouldBreakUnlessItIsAccepted(t *testing.T) {
 }
 
 func TestRenameListsOtherFiles(t *testing.T) {
-	v := (*view.View)(clustertest.Running(t, 3, 3, nil).ExaminedView(t))
+	v := clustertest.Running(t, 3, 3, nil).ExaminedView(t)
 	p, err := planner.Rename(planner.RenameSpec{Node: "n2", Name: "db2"}, v, inFile("n2", "/etc/mailname", "n2"))
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +114,7 @@ func TestRenameRefusesParametersWithTheOldName(t *testing.T) {
 		"an edited list":  {"stonith", "fence_sbd", "pcmk_host_list", "n1 n2", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v, state := (*view.View)(clustertest.WithPacemaker(t, 3, 3).View(t)), &crm.State{DC: "n1"}
+			v, state := clustertest.WithPacemaker(t, 3, 3).View(t), &crm.State{DC: "n1"}
 			for _, n := range v.Nodes {
 				n.Facts.Pacemaker = state
 				state.Nodes = append(state.Nodes, crm.Node{Name: n.Name, ID: fmt.Sprint(n.Conf.ID), Online: true})

@@ -30,7 +30,7 @@ func TestSweepOfSplitReloads(t *testing.T) {
 			}
 			t.Run(fmt.Sprintf("%s/%s", c, k.name), func(t *testing.T) {
 				w := c.form(t, k)
-				v := (*view.View)(k.on(w.View(t)))
+				v := k.on(w.View(t))
 				planned := 0
 				for _, command := range sweptCommands(v, k.fresh(w, c.nodes)) {
 					p, err := command.plan()

@@ -10,7 +10,6 @@ import (
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/change/rehearsal"
 	"clusterctl/cluster/diagnose/doctor"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -82,7 +81,7 @@ func TestARefusalKeepsItsCodeButNotAdviceThatWouldBeRefused(t *testing.T) {
 func TestLinksAndWaitsArePlannedToo(t *testing.T) {
 	commands := []howto.Command{howto.Tool("link", "set", "0", "--network", "10.0.2.0/24"), howto.Tool("start", "--wait", "n3")}
 	check := func(t *testing.T, w *clustertest.World, isBlocked bool) {
-		checker := rehearsal.NewChecker((*view.View)(w.View(t)), nil)
+		checker := rehearsal.NewChecker(w.View(t), nil)
 		for _, command := range commands {
 			if answer := checker.Try(t.Context(), command); answer.IsUseless() != isBlocked {
 				t.Errorf("blocked: %v, and %s has the answer %+v", isBlocked, command, answer)
@@ -99,7 +98,7 @@ func TestCommandsForAnUnreadMachineMeetTheObstaclesOfTheCluster(t *testing.T) {
 	w.MustRun(t, p, err)
 
 	for _, isBlocked := range []bool{false, true} {
-		v := (*view.View)(w.View(t))
+		v := w.View(t)
 		clustertest.ListAsParked(t, v, "n5")
 		if isBlocked {
 			v.Node("n2").Facts.Holder = &node.Holder{Command: "key rotate"}

@@ -139,7 +139,7 @@ func TestMendPutsOneFileOnAllNodes(t *testing.T) {
 	w.StopAll()
 	clustertest.Replacing(w, "config_version: 1", "config_version: 9", "n2")
 	clustertest.Replacing(w, "totem {", "totem {\n\ttoken 5000", "n1", "n2", "n3")
-	p, err := doctor.PlanMend((*view.View)(w.ExaminedView(t)))
+	p, err := doctor.PlanMend(w.ExaminedView(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,14 +155,14 @@ func TestMendPutsOneFileOnAllNodes(t *testing.T) {
 
 func TestMendRefuses(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, nil)
-	_, err := doctor.PlanMend((*view.View)(w.ExaminedView(t)))
+	_, err := doctor.PlanMend(w.ExaminedView(t))
 	if err == nil || !strings.Contains(err.Error(), "corosync is running") {
 		t.Errorf("with a cluster that runs: %v", err)
 	}
 	w.Trouble = nil
 	w.StopAll()
 	clustertest.Replacing(w, "ring0_addr: 10.0.0.2", "ring0_addr: n2.lan", "n1", "n2", "n3")
-	_, err = doctor.PlanMend((*view.View)(w.ExaminedView(t)))
+	_, err = doctor.PlanMend(w.ExaminedView(t))
 	if err == nil || !strings.Contains(err.Error(), "no node has a valid earlier version of /etc/corosync/corosync.conf") {
 		t.Errorf("without a file to go back to: %v", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"clusterctl/cluster"
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/diagnose/doctor"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
@@ -18,7 +17,7 @@ import (
 // A removal that has missed n1 leaves the same files as an addition that has reached only n1.
 func TestANodeIsNotAddedAgainIfTheShorterFileIsNewer(t *testing.T) {
 	for _, isRemoval := range []bool{false, true} {
-		v := (*view.View)(halfAdded(t).ExaminedView(t))
+		v := halfAdded(t).ExaminedView(t)
 		for _, f := range v.ReachedFacts() {
 			f.Symptoms.ConfTime = time.Unix(1e9, 0)
 			if hasShorterFile := f.Node == "n2" || f.Node == "n3"; hasShorterFile == isRemoval {
@@ -43,7 +42,7 @@ func TestANodeIsNotKilledWhilePacemakerShutsDown(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.Settle()
-		v := (*view.View)(w.ExaminedView(t))
+		v := w.ExaminedView(t)
 		v.Node("n4").Facts.Units["pacemaker"] = node.Unit{Loaded: true, Active: state}
 
 		if _, step := nextFix(t, w, v); (step == "kill") != wantKill {

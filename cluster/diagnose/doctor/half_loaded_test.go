@@ -53,7 +53,7 @@ func moveAndRestart(t *testing.T, w *clustertest.World, restarted ...string) *vi
 	}
 	w.Settle()
 
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	for _, f := range v.ReachedFacts() {
 		f.Symptoms.Interfaces[0].Addrs = append(f.Symptoms.Interfaces[0].Addrs, f.Addrs[3])
 	}
@@ -92,7 +92,7 @@ func TestAnEditIsTakenBackWhereResourcesRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	clustertest.Replacing(w, "cluster_name: prod", "cluster_name: shop", "n1", "n2")
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	runsWithName(v.Node("n2"), "shop")
 	for _, n := range v.Nodes {
 		n.Facts.Runtime.Quorum.Members[1].Qdevice = "A,NV,NMW"
@@ -104,7 +104,7 @@ func TestAnEditIsTakenBackWhereResourcesRun(t *testing.T) {
 func TestACertificateIsRenewedOnlyWhenNoNodeRunsWithItsName(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, nil)
 	clustertest.Replacing(w, "cluster_name: prod", "cluster_name: shop", "n1", "n2")
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	for i, want := range []string{"valid", "invalid"} {
 		runsWithName(&v.Nodes[i], "shop")
 		got := status.DeviceOnNode(v, v.Node("n1"), &node.DeviceMember{Certificate: "prod", Valid: true}, nil)
@@ -118,7 +118,7 @@ func TestACertificateIsRenewedOnlyWhenNoNodeRunsWithItsName(t *testing.T) {
 func TestANodeThatRunsUnderAnotherNameIsRestarted(t *testing.T) {
 	w := clustertest.WithPacemaker(t, 3, 3)
 	clustertest.Replacing(w, "name: n2", "name: renamed", "n2")
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	f := v.Node("n2").Facts
 	f.Pacemaker = &crm.State{}
 	f.Runtime.Cmap["nodelist.local_node_pos"] = quorum.Value{Type: "u32", Text: "1"}
@@ -150,7 +150,7 @@ func strayWithOtherKey(t *testing.T, id string) (*clustertest.World, *view.View)
 		t.Fatal(err)
 	}
 	w.Settle()
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	f := v.Node(name).Facts
 	f.Pacemaker = &crm.State{DC: name, Nodes: []crm.Node{{Name: name, ID: id, Type: "member", Online: true}}}
 	f.Symptoms.Log = []node.LogLine{{At: f.Clock, Text: "[TOTEM ] A new membership (3.7f) was formed. Members"}}

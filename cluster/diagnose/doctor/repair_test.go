@@ -9,7 +9,6 @@ import (
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/format/crm"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
@@ -64,7 +63,7 @@ func TestTheRepairHasAllCommandsInOrder(t *testing.T) {
 			c.plant(w)
 			w.Settle()
 
-			v := (*view.View)(w.ExaminedView(t))
+			v := w.ExaminedView(t)
 			causes := doctor.Diagnose(v)
 			var got []string
 			if repair := doctor.PlanRepair(t.Context(), v, w.Nodes(), causes); repair.IsPlanned {
@@ -106,7 +105,7 @@ func TestOnlyAMessageThatStaysMissingIsAStall(t *testing.T) {
 
 func TestAStatefulFirewallStopsOnlyTheMessagesOfUDPU(t *testing.T) {
 	for transport, want := range map[string]bool{"udpu": true, "knet": false} {
-		v := (*view.View)(fault{}.patient(t))
+		v := fault{}.patient(t)
 		if err := v.Conf.Root().Section("totem").Set("transport", transport); err != nil {
 			t.Fatal(err)
 		}
@@ -121,7 +120,7 @@ func TestAStatefulFirewallStopsOnlyTheMessagesOfUDPU(t *testing.T) {
 func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Lose("n3")
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	n1 := v.Node("n1").Facts
 	n1.PVE.Homes = map[string][]string{"n1": {"qemu-server/100.conf"}, "n3": {"lxc/101.conf", "qemu-server/102.conf", "qemu-server/103.conf"}}
 	n1.PVE.Homes["n3"] = append(n1.PVE.Homes["n3"], "qemu-server/104.conf")
@@ -148,7 +147,7 @@ func TestTheImpactNamesTheWorkOfALostNode(t *testing.T) {
 }
 
 func TestAGuestThatFailedToStartIsDownUnlessHAManagesIt(t *testing.T) {
-	v := (*view.View)(clustertest.WithPVE(t, 3, 3).View(t))
+	v := clustertest.WithPVE(t, 3, 3).View(t)
 	n2 := v.Node("n2").Facts.PVE
 	n2.FailedToStart = []string{"ct:101", "vm:102"}
 	n2.Files["ha/manager_status"] = `{"service_status":{"vm:102":{"node":"n2","state":"stopped"}}}`
@@ -161,7 +160,7 @@ func TestAGuestThatFailedToStartIsDownUnlessHAManagesIt(t *testing.T) {
 
 func TestTheRepairStartsAGuestThatTheBootHasSkipped(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	v.Node("n2").Facts.PVE.SkippedAtBoot = []string{"ct:101"}
 
 	steps := doctor.PlanRepair(t.Context(), v, w.Nodes(), doctor.Diagnose(v)).Steps()
@@ -172,7 +171,7 @@ func TestTheRepairStartsAGuestThatTheBootHasSkipped(t *testing.T) {
 
 func TestAnUnknownSettingOfQuorumQualifiesWhatStatusTolerates(t *testing.T) {
 	for value, hasCaveat := range map[string]bool{"0": false, "1": true} {
-		v := (*view.View)(clustertest.Running(t, 3, 3, nil).View(t))
+		v := clustertest.Running(t, 3, 3, nil).View(t)
 		if err := v.Conf.Root().Section("quorum").Set("new_feature", value); err != nil {
 			t.Fatal(err)
 		}
@@ -188,7 +187,7 @@ func TestTheOnlyKeyOfAPairIsTheRightOne(t *testing.T) {
 	w.Machine("n2").SetFile(node.KeyPath, "")
 	w.Settle()
 
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	causes := doctor.Diagnose(v)
 	if !doctor.PlanRepair(t.Context(), v, w.Nodes(), causes).IsPlanned || causes[0].Code != problem.CodeKeyMissing {
 		t.Errorf("the missing key is not the first cause, or has no repair:\n%s", clustertest.Describe(doctor.ForOutput(causes, nil)))
@@ -197,7 +196,7 @@ func TestTheOnlyKeyOfAPairIsTheRightOne(t *testing.T) {
 
 func TestTheRepairOfPmxcfsStartsWhatHasFailedWithoutIt(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	f := v.Node("n2").Facts
 	f.Hostname, f.PVE = "renamed", &node.PVE{}
 	f.Units["pve-cluster"] = node.Unit{Loaded: true, Enabled: true, Active: "failed"}
@@ -211,7 +210,7 @@ func TestTheRepairOfPmxcfsStartsWhatHasFailedWithoutIt(t *testing.T) {
 
 func TestFaultsWithOneRemedyAreAllNamed(t *testing.T) {
 	w := clustertest.Running(t, 3, 3, clustertest.SetPath(t, "totem.knet_compression_model", "zlib").Edit)
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	for _, n := range v.Nodes {
 		n.Facts.KnetPlugins = "libknet crypto_nss.so compress_zlib.so\n"
 	}

@@ -33,7 +33,7 @@ func withoutFirstNode(t *testing.T, size, cut int) (*clustertest.World, *view.Vi
 	w.Machine("n1").Side(1)
 	w.Settle()
 
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	for _, n := range v.Nodes {
 		f := n.Facts
 		f.Symptoms.Started = f.Clock.Add(-time.Hour)

@@ -3,12 +3,11 @@ package view_test
 import (
 	"testing"
 
-	"clusterctl/cluster/model/view"
 	"clusterctl/test/clustertest"
 )
 
 func TestFindNodeWithRingNames(t *testing.T) {
-	v := (*view.View)(clustertest.ByName(t, "10.0.0.22"))
+	v := clustertest.ByName(t, "10.0.0.22")
 	v.Nodes[0].Conf.Addrs[1] = "n3"
 	v.Nodes[0].Conf.Addrs[2] = "10.0.9.9"
 	v.Nodes[1].Conf.Addrs[2] = "10.0.9.9"

@@ -60,6 +60,7 @@ func (v *View) NodesIn(states ...NodeState) []*Node {
 	return nodes
 }
 
+// StateIn is StateOf for a caller that has the partitions already.
 func StateIn(parts []*Partition, n *Node) NodeState {
 	if isStopped(n) {
 		return Stopped

@@ -135,7 +135,7 @@ func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
 
 func TestDestroyOfflineWarnsOfANodeThatIsUp(t *testing.T) {
 	for name, a := range absences {
-		ps := said(planner.Destroy(planner.DestroySpec{Name: "prod", Offline: true}, (*view.View)(a.viewOf(t, 3))))
+		ps := said(planner.Destroy(planner.DestroySpec{Name: "prod", Offline: true}, a.viewOf(t, 3)))
 		if ps.HasCode(problem.CodeOnline, "n3") != (a.state == view.Unreadable) ||
 			ps.HasCode(problem.CodeLiveMember, "n3") != (a.state == view.Member) {
 			t.Errorf("%s: %v", name, ps)
@@ -145,7 +145,7 @@ func TestDestroyOfflineWarnsOfANodeThatIsUp(t *testing.T) {
 
 func TestStartAllDoesNotMissAMember(t *testing.T) {
 	for name, a := range absences {
-		ps := planner.NotStarted((*view.View)(a.viewOf(t, 3)))
+		ps := planner.NotStarted(a.viewOf(t, 3))
 		if ps.HasCode(problem.CodeAbsent, "n3") != (a.state == view.Unreadable || a.state == view.Unreachable) || advises(ps, causeRemedy) != (a.state == view.Unreadable) {
 			t.Errorf("%s: %v", name, ps)
 		}
@@ -181,7 +181,7 @@ func TestStatusDoesNotCallAnotherPartitionOffline(t *testing.T) {
 	w.Machine("n3").Side(1)
 	w.Machine("n4").Side(1)
 	w.Settle()
-	if ps := status.New((*view.View)(w.ExaminedView(t))).Problems; !ps.HasCode(problem.CodeNotQuorate, "") || advises(ps, "back online") {
+	if ps := status.New(w.ExaminedView(t)).Problems; !ps.HasCode(problem.CodeNotQuorate, "") || advises(ps, "back online") {
 		t.Error(ps)
 	}
 }
@@ -192,7 +192,7 @@ func TestStartupFencingIsAvoidedAsTheStateRequires(t *testing.T) {
 		view.Unreadable: "clusterctl doctor", view.Unreachable: "powered off",
 	}
 	for name, a := range absences {
-		v := (*view.View)(a.viewOf(t, 3))
+		v := a.viewOf(t, 3)
 		v.Nodes[0].Facts.Units["pacemaker"] = v.Nodes[0].Facts.Units["corosync"]
 		v.Nodes[0].Facts.Fencing = node.FencingOn
 
@@ -207,7 +207,7 @@ func TestStartupFencingIsAvoidedAsTheStateRequires(t *testing.T) {
 func TestPruneDoesNotTakeANodeThatAnswersForDead(t *testing.T) {
 	file := &desired.File{Cluster: "prod", Nodes: []desired.Node{{Name: "n1"}, {Name: "n2"}}}
 	for name, a := range absences {
-		c, err := desired.Compare(file, (*view.View)(a.viewOf(t, 3)), desired.Options{Prune: true})
+		c, err := desired.Compare(file, a.viewOf(t, 3), desired.Options{Prune: true})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -219,7 +219,7 @@ func TestPruneDoesNotTakeANodeThatAnswersForDead(t *testing.T) {
 }
 
 func TestARebootDoesNotCallAnUnreachableMemberOffline(t *testing.T) {
-	v := (*view.View)(absences["unreachable member"].viewOf(t, 5))
+	v := absences["unreachable member"].viewOf(t, 5)
 	p, _, err := upgrade.Reboot(upgrade.Spec{Nodes: []string{"n2"}}, v, []*view.Node{v.Node("n2")}, nil)
 	if ps := said(p, err); ps.HasCode(problem.CodeOffline, "n3") || !ps.HasCode(problem.CodeUnreachable, "n3") {
 		t.Error(ps)
@@ -227,7 +227,7 @@ func TestARebootDoesNotCallAnUnreachableMemberOffline(t *testing.T) {
 }
 
 func TestANodeIsNotAloneBesideAnUnreachableMember(t *testing.T) {
-	v := (*view.View)(clustertest.Running(t, 2, 2, nil).View(t))
+	v := clustertest.Running(t, 2, 2, nil).View(t)
 	v.Nodes[1].Facts, v.Nodes[1].Err = nil, errors.New("no route")
 	if survivor, _ := planner.LoneSurvivor(v, v.Conf.Config()); survivor != nil {
 		t.Errorf("%s is taken for the only node", survivor.Name)
@@ -258,7 +258,7 @@ func TestAReturnDoesNotForceQuorumBesideANodeThatIsUp(t *testing.T) {
 }
 
 func TestWhatIfDoesNotStartANodeThatRunsApart(t *testing.T) {
-	v := (*view.View)(absences["apart"].viewOf(t, 3))
+	v := absences["apart"].viewOf(t, 3)
 	outcomes, err := whatif.Ask(t.Context(), v, nil, whatif.Options{}, whatif.Failure{Kind: whatif.Node, Nodes: []string{"n2"}})
 	if err != nil || !strings.Contains(outcomes[0].Remedy, howto.Tool("doctor").String()) {
 		t.Errorf("%#v, %v", outcomes, err)

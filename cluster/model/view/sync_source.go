@@ -73,6 +73,7 @@ func ShareRunningFile(members []*Node) bool {
 	return len(lists.GroupBy(running, func(n *Node) string { return FileID(n.Facts) })) == 1
 }
 
+// HaveDifferentKeys reports whether the nodes have different authkeys, and the cluster uses one.
 func (v *View) HaveDifferentKeys(nodes []*Node) bool {
 	read := lists.Filter(nodes, func(n *Node) bool { return n.Facts.Knows(node.PartKey) })
 	return len(lists.GroupBy(read, func(n *Node) string { return n.Facts.Key.Hash })) > 1 && v.NeedsKeyFile(v.Conf)

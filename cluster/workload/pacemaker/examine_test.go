@@ -13,7 +13,6 @@ import (
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/format/crm"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/ssh"
@@ -43,7 +42,7 @@ func investigate(t *testing.T, s stubs, edit func(*node.Facts)) []doctor.Cause {
 	if err := os.WriteFile(options, []byte(s.options), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	v, nodes := (*view.View)(withResources(t, edit)), map[string]node.Node{}
+	v, nodes := withResources(t, edit), map[string]node.Node{}
 	for _, name := range v.Names() {
 		nodes[name] = stubbedNode{t: t, options: options, commands: map[string]string{
 			"cibadmin": "[[ $3 != configuration ]] || exec echo '<configuration/>'\n" +

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"clusterctl/cluster/diagnose/doctor"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
@@ -27,7 +26,7 @@ func (a fixedAnswer) RunScript(context.Context, ssh.Command) ([]byte, error) {
 
 func TestConstraintsThatWereNotReadAreAFinding(t *testing.T) {
 	for answer, want := range map[string]int{"constraints 0 14\n<constraints/>\n": 0, "constraints 124 0\n\n": 1, "": 1} {
-		v := (*view.View)(withResources(t, unchanged))
+		v := withResources(t, unchanged)
 		causes := doctor.Investigate(t.Context(), v, map[string]node.Node{"n1": fixedAnswer{sections: answer}}, nil)
 		found := lists.Filter(doctor.ForOutput(causes, nil), func(c doctor.Cause) bool {
 			return c.Code == problem.CodeNoAnswer && strings.Contains(c.Remedy, "--scope constraints")

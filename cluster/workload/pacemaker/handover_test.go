@@ -13,7 +13,6 @@ import (
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
@@ -55,7 +54,7 @@ func (h host) RunScript(_ context.Context, c ssh.Command) ([]byte, error) {
 // planHandover plans that n4 joins three members. sbd runs on them if they have settings for it.
 func planHandover(t *testing.T, w *clustertest.World, members [3]host, n4 host, sbd node.Unit) (*node.Plan, error) {
 	t.Helper()
-	v, f := (*view.View)(w.View(t)), w.Machine("n4").Facts()
+	v, f := w.View(t), w.Machine("n4").Facts()
 	f.Units["sbd"], f.SBDSettings = sbd, node.ParseSBDSettings(n4.files["sbd"])
 	f.Hostname = cmp.Or(n4.hostname, f.Hostname)
 	nodes := map[string]node.Node{"n4": n4}

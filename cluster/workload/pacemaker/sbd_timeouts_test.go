@@ -91,7 +91,7 @@ func TestAddWarnsWhenTheTokenOutgrowsSBD(t *testing.T) {
 
 func TestDoctorWarnsOfATokenThatDoesNotFitSBD(t *testing.T) {
 	for settings, want := range map[string]bool{"SBD_WATCHDOG_TIMEOUT=5": false, "SBD_WATCHDOG_TIMEOUT=3": true} {
-		causes := doctor.Diagnose((*view.View)(viewWithSBD(t, runningWithToken(t, 3, 3, "3200"), settings)))
+		causes := doctor.Diagnose(viewWithSBD(t, runningWithToken(t, 3, 3, "3200"), settings))
 		if slices.ContainsFunc(causes, func(c doctor.RootCause) bool { return c.Code == problem.CodeSBDTimeout }) != want {
 			t.Errorf("%s: got %+v", settings, causes)
 		}
@@ -99,7 +99,7 @@ func TestDoctorWarnsOfATokenThatDoesNotFitSBD(t *testing.T) {
 }
 
 func TestTheRemedyLowersNoWatchdogTimeout(t *testing.T) {
-	v := (*view.View)(viewWithSBD(t, runningWithToken(t, 3, 3, "10000"), ""))
+	v := viewWithSBD(t, runningWithToken(t, 3, 3, "10000"), "")
 	v.Nodes[1].Facts.SBDSettings.WatchdogTimeout = time.Minute
 	var ps problem.Problems
 	pacemaker.CheckSBDTimeouts(&ps, v, v.Conf)

@@ -149,7 +149,7 @@ func TestMaintenanceModeThatWasOnStaysOn(t *testing.T) {
 }
 
 func TestANodeThatMayBeCutOffRunsNoPacemakerMeanwhile(t *testing.T) {
-	v := (*view.View)(withResources(t, func(*node.Facts) {}))
+	v := withResources(t, func(*node.Facts) {})
 	cut := risk.Stop{Purpose: risk.Disconnect, Nodes: []string{"n3"}}
 	steps := outofservice.For(v, outofservice.Request{Stop: cut, ID: "1"})
 	before, after := steps.Down(), steps.Up()
@@ -198,7 +198,7 @@ func TestWhatIsWrongWithPacemaker(t *testing.T) {
 	}
 	for _, tt := range tests {
 		var ps problem.Problems
-		pacemaker.Diagnose(&ps, (*view.View)(withResources(t, tt.edit)))
+		pacemaker.Diagnose(&ps, withResources(t, tt.edit))
 		var got problem.Code
 		for _, p := range ps {
 			got += p.Code

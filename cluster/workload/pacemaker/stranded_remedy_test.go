@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"clusterctl/cluster/format/crm"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/workload/pacemaker"
@@ -23,7 +22,7 @@ func (s fixedScheduler) SimulatePacemaker(context.Context, []crm.Phase) ([]*crm.
 }
 
 func TestRemediesForAStrandedResourceAreAlternatives(t *testing.T) {
-	v := (*view.View)(withResources(t, unchanged))
+	v := withResources(t, unchanged)
 	before := *v.Node("n1").Facts.Pacemaker
 	before.Nodes = slices.Clone(before.Nodes)
 	before.Nodes[1].Standby, before.Nodes[2].Standby = true, true

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -45,7 +44,7 @@ func TestDrainOfflineRefusesANodeThatMayRunItsGuests(t *testing.T) {
 				w.Machine(c.stopped).Stop("corosync")
 				w.Settle()
 			}
-			v := (*view.View)(w.View(t))
+			v := w.View(t)
 			if c.dialErr != nil {
 				v.Node("n3").Err = &problem.NodeError{Node: "n3", Code: problem.CodeUnreachable, Err: c.dialErr}
 			}

@@ -249,7 +249,7 @@ func TestPVENodeThatLeftIsAddedAgain(t *testing.T) {
 		f.Runtime.Quorum.Quorate = true
 		force.Nodes, _ = machine.ParseNodes([]string{"n3"})
 		// A Client would report a split brain before it plans.
-		_, err := planner.Add(force, (*view.View)(w.ExaminedView(t)), []*node.Facts{f}, clustertest.Key, pacemaker.Handover{})
+		_, err := planner.Add(force, w.ExaminedView(t), []*node.Facts{f}, clustertest.Key, pacemaker.Handover{})
 		if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == problem.CodeLiveMember && p.Node == "n3" }) {
 			t.Errorf("got %v", err)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
@@ -17,7 +16,7 @@ import (
 )
 
 func TestARenameReplacesOnlyNamesOfNodes(t *testing.T) {
-	v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))
+	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 	for file, text := range map[string]string{ // @ is the name
 		"storage.cfg":           "dir: n2\n\tpath /n2\n\tnodes n1,@,n22\n",
 		"ha/rules.cfg":          "node-affinity: a\n\tnodes @:2,n1:1\n\tcomment nodes n2\n",
@@ -75,7 +74,7 @@ func TestARenameWarnsOfTheNewHome(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("nodes/n2/lxc/200.conf", "memory: 512\n")
 	w.Machine("n1").SetShared("nodes/old/lxc/300.conf", "memory: 512\n")
-	v := (*view.View)(w.ExaminedView(t))
+	v := w.ExaminedView(t)
 	for name, c := range map[string]struct {
 		from, to    string
 		hasFirewall bool
@@ -95,7 +94,7 @@ func TestARenameWarnsOfTheNewHome(t *testing.T) {
 }
 
 func TestARenameWaitsForFrozenGuests(t *testing.T) {
-	v := (*view.View)(clustertest.WithHAGuests(t).ExaminedView(t))
+	v := clustertest.WithHAGuests(t).ExaminedView(t)
 	v.Node("n3").Facts.Units[ha.LrmUnit] = node.Unit{}
 	for status, isAwaited := range map[string]bool{
 		`"node":"n2","state":"started"`: false,
@@ -122,7 +121,7 @@ func TestDoctorOffersRenameForANewHostName(t *testing.T) {
 }
 
 func TestTheNameOfAParkedNodeIsNoFormerName(t *testing.T) {
-	v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))
+	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 	for _, f := range v.ReachedFacts() {
 		f.PVE.Files["storage.cfg"] = "dir: fast\n\tpath /fast\n\tnodes n1,n4\n"
 	}
@@ -140,7 +139,7 @@ func TestTheNameOfAParkedNodeIsNoFormerName(t *testing.T) {
 
 func TestAPurgeIsOfferedOnlyIfItRemovesSomething(t *testing.T) {
 	for nodes, want := range map[string][]string{"n1,n4": {"--purge"}, "n4": {"pvesm remove fast"}} {
-		v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))
+		v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 		for _, f := range v.ReachedFacts() {
 			f.PVE.Files["storage.cfg"] = "dir: fast\n\tpath /fast\n\tnodes " + nodes + "\n"
 			f.PVE.Files["replication.cfg"] = "local: 100-0\n\ttarget n1\n\tsource n4\n"
@@ -155,7 +154,7 @@ func TestAPurgeIsOfferedOnlyIfItRemovesSomething(t *testing.T) {
 }
 
 func TestAGuestThatWasStoppedDuringARunIsNamed(t *testing.T) {
-	v := (*view.View)(clustertest.WithPVE(t, 3, 3).ExaminedView(t))
+	v := clustertest.WithPVE(t, 3, 3).ExaminedView(t)
 	for _, f := range v.ReachedFacts() {
 		f.PVE.Files["ha/resources.cfg"] = "vm: 100\n\tstate started\n\nvm: 200\n\tstate stopped\n\nvm: 300\n\tstate stopped\n"
 	}

@@ -45,7 +45,7 @@ func withOwnCluster(t *testing.T) *clustertest.World {
 
 func planAddOfN3(t *testing.T, w *clustertest.World, keepsGuests bool) (*node.Plan, error) {
 	t.Helper()
-	v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
+	v, facts := w.View(t), w.Facts()[2:]
 	facts[0].PVE.Guests = []string{"100"}
 	nodes := map[string]node.Node{"n1": databaseNode{db: w.Machine("n1").Database()}, "n3": databaseNode{db: w.Machine("n3").Database()}}
 	s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}, KeepGuests: keepsGuests}
@@ -176,7 +176,7 @@ func TestOnlyTheOldKeyOfAReinstalledNodeIsRevoked(t *testing.T) {
 	const kept = "ssh-rsa AAAAn1 root@n1\nssh-rsa AAAAadmin root@laptop\nssh-ed25519 AAAAown root@n2\n" + "ssh-rsa AAAAn1 root@n2\n" // n1 is a clone
 	const oldKey = "ssh-rsa AAAAold root@n2\n"
 	w := clustertest.WithPVE(t, 1, 2)
-	v, facts := (*view.View)(w.View(t)), w.Facts()[1:]
+	v, facts := w.View(t), w.Facts()[1:]
 	member := v.Node("n1").Facts.PVE
 	member.Key, facts[0].PVE.Key = "AAAAn1", "AAAAnew"
 

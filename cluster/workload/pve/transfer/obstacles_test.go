@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/machine"
-	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
@@ -23,7 +22,7 @@ func TestAJoinListsWhatKeepingTheGuestsWouldRunInto(t *testing.T) {
 		own := installed("n4", pmxcfs.Database{"nodes/n4/qemu-server/100.conf": "scsi0: tank:100/a.raw\n", "storage.cfg": tankStorage})
 		own["?volumes"] = "disk 100 tank:100/a.raw"
 		nodes := map[string]node.Node{"n1": databaseNode{db: first}, "n3": databaseNode{db: first}, "n4": databaseNode{db: own}}
-		v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
+		v, facts := w.View(t), w.Facts()[2:]
 		facts[1].PVE.Guests = []string{"100"}
 
 		refusals := func(keepsGuests bool) problem.Problems {

@@ -424,7 +424,7 @@ func TestAFailedJoinLeavesTheGuestsOnTheMachineAlone(t *testing.T) {
 		host.SetShared(guest, "scsi0: tank:100/vm-100-disk-0.raw\n")
 		clusters, own := member.Database(), host.Database()
 
-		v, facts := (*view.View)(w.View(t)), w.Facts()[2:]
+		v, facts := w.View(t), w.Facts()[2:]
 		facts[0].PVE.Guests = []string{"100"}
 		nodes := map[string]node.Node{"n1": databaseNode{db: clusters}, "n3": databaseNode{db: own}}
 		s := planner.AddSpec{Nodes: []machine.NodeSpec{{Name: "n3"}}, KeepGuests: true}
