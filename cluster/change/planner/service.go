@@ -381,8 +381,12 @@ func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 {
 		warning := problem.New(problem.Warning, problem.CodeQuorum, "", howto.None,
 			"cannot tell whether this stop takes quorum away from %s, whose state cannot be read", problem.NamesOrCount(view.NamesOf(unsure)))
-		if staying := lists.Without(view.NamesOf(unsure), stopping); len(staying) > 0 {
-			warning = warning.AsHarm(staying...)
+		losers := view.NamesOf(unsure)
+		if v.IsQuorate() { // otherwise a node that stops may have the only quorum
+			losers = lists.Without(losers, stopping)
+		}
+		if len(losers) > 0 {
+			warning = warning.AsHarm(losers...)
 		}
 		*ps = append(*ps, warning)
 	}
