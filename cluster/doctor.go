@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/finding"
 	"clusterctl/cluster/assess/status"
+	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/assess/whatif"
 	"clusterctl/cluster/diagnose/doctor"
 	"clusterctl/cluster/diagnose/events"
@@ -175,7 +176,7 @@ type examination struct {
 	repair doctor.Repair
 }
 
-// idleTimeout is how long examine waits for the actions that Pacemaker is running, such as a monitor or the starts on a new node.
+// idleTimeout is how long examine waits for moves and actions, such as a monitor or the starts on a new node.
 const idleTimeout = 15 * time.Second
 
 // examine reads the cluster in full detail, and finds the causes of its problems. The caller closes the nodes.
@@ -194,11 +195,10 @@ func (c *Client) examine(ctx context.Context, seeds []node.PlanNode) (*examinati
 	return e, err
 }
 
-// isOnlyBusy reports whether no error was found, but failures cannot be forecast until Pacemaker is idle.
+// isOnlyBusy reports whether no error was found, but failures cannot be forecast until Pacemaker or HA is idle.
 func (e *examination) isOnlyBusy() bool {
 	isError := func(c doctor.RootCause) bool { return c.Severity == problem.Error }
-	isBusy := func(f *node.Facts) bool { return f.Pacemaker != nil && f.Pacemaker.Activity() != "" }
-	return !slices.ContainsFunc(e.causes, isError) && slices.ContainsFunc(e.view.ReachedFacts(), isBusy)
+	return !slices.ContainsFunc(e.causes, isError) && len(verdict.Moves(e.view)) > 0
 }
 
 func (c *Client) examineOnce(ctx context.Context, seeds []node.PlanNode) (_ *examination, err error) {

@@ -45,8 +45,8 @@ doctor also runs the same analysis as clusterctl whatif, which includes a test
 login to each fence device. A fault that would prevent a failover is listed as a
 cause, and anything that might prevent one is marked "check". With -v,
 limits of the design, such as a single link or a pinned resource, are marked
-"limit" and listed last. If Pacemaker is busy in a cluster without errors,
-doctor first waits up to 15 seconds for it.
+"limit" and listed last. In a cluster without errors, doctor first waits up to
+15 seconds if Pacemaker is busy or HA is moving a guest.
 
 Incidents from the last 24 hours, such as retransmits or a flapping link, are
 listed if they are ongoing, and with -v if they may recur. See clusterctl events
@@ -73,10 +73,11 @@ confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
   - correct the expected votes
   - correct the authkey's permissions, and record that it must be rotated
 
---fix leaves three decisions to you: which side of a split brain to keep,
-whether to resume or undo an operation that has paused, and whether to keep an
-edit of corosync.conf that is not in use yet. A fix that could do harm is
-skipped unless you accept that harm.
+A fix that could do harm is skipped unless you accept that harm. --fix also
+leaves these decisions to you:
+  - which side of a split brain to keep
+  - whether to resume or undo an operation that has paused
+  - whether to keep an edit of corosync.conf that is not in use yet
 
 Exits with 0 if no cause was found, 3 if one was, and 4 if no node is reachable.
 Findings marked "check" or "limit" do not affect the exit code, and neither do

@@ -101,7 +101,7 @@ func Of(v *view.View, s risk.Stop, e Evidence) Verdict {
 	j.judgeGuests()
 	j.judgeResources()
 	j.judgeSuccessors()
-	j.judgeMoves()
+	j.Delays = append(j.Delays, Moves(v)...)
 	j.judgeRisks()
 
 	j.applyAccepted()
@@ -465,20 +465,22 @@ func (j *judge) judgeResources() {
 
 var howToRepairForecast = howto.Step("Make sure that crm_simulate --live-check works on the DC")
 
-// judgeMoves finds resources and guests that are moving right now.
-func (j *judge) judgeMoves() {
-	if moving := ha.Read(j.v).Moving(); len(moving) > 0 {
-		j.Delays.Add(problem.CodeHAGuest, "", howto.Step("Wait for HA to finish moving the guests"),
+// Moves returns what HA and Pacemaker are doing right now. No stop or failure can be judged until they have finished.
+func Moves(v *view.View) problem.Problems {
+	var moves problem.Problems
+	if moving := ha.Read(v).Moving(); len(moving) > 0 {
+		moves.Add(problem.CodeHAGuest, "", howto.Step("Wait for HA to finish moving the guests"),
 			"HA is moving %s", problem.AndList(ha.GuestIDs(moving)))
 	}
 
-	for _, f := range j.v.ReachedFacts() {
+	for _, f := range v.ReachedFacts() {
 		if f.Pacemaker != nil && f.Pacemaker.Activity() != "" {
-			j.Delays.Add(problem.CodePacemaker, "", howto.Step("Wait until Pacemaker is idle"),
+			moves.Add(problem.CodePacemaker, "", howto.Step("Wait until Pacemaker is idle"),
 				"Pacemaker is busy with %s", f.Pacemaker.Activity())
-			return
+			break
 		}
 	}
+	return moves
 }
 
 // CheckQuorumLoss refuses to let members lose quorum if something would then fence or reset them.

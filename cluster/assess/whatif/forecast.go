@@ -178,7 +178,7 @@ func (c *cluster) readEvidence(
 	wg.Wait()
 
 	known.arbiter = c.findArbiterHome(known.guests)
-	known.moving = verdict.Of(c.v, risk.Stop{Purpose: risk.Shutdown}, verdict.Evidence{}).Delays
+	known.moving = verdict.Moves(c.v)
 	return known, ctx.Err()
 }
 

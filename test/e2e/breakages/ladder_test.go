@@ -126,7 +126,7 @@ func TestNodeDoctorPrintsEachFindingOnce(t *testing.T) {
 		return shown
 	}
 
-	c.isCalledHealthy(1)
+	c.CheckNoAlarm(1)
 	c.On("n3", "systemctl stop corosync")
 	code := "[" + string(problem.CodeInactive) + "]"
 	for _, args := range [][]string{{"doctor", "-v"}, {"doctor", "--fix", "--yes"}} {

@@ -11,29 +11,17 @@ import (
 	"clusterctl/internal/cli"
 )
 
-// isCalledHealthy requires that status and doctor raise no alarm, however often they are asked.
-func (c *drawnCase) isCalledHealthy(times int) {
-	c.T.Helper()
-	for range times {
-		c.Must(cli.ExitOK, "status")
-		if r := c.Must(cli.ExitOK, "doctor"); strings.Count(r.Out, "\n") != 1 {
-			c.T.Fatalf("the answer has more than one line: %v", r)
-		}
-	}
-}
-
 // trySoundCluster asks about a cluster whose nodes are all busy, and again just after a node has joined.
 func trySoundCluster(t *testing.T, cluster drawnCluster) {
 	t.Helper()
 	c := &drawnCase{drawnCluster: cluster, victim: "n1", breakage: breakage{needsSpare: true}}
 	c.breakage.isProcedure = true // the spare node is no member yet
 	c.build(t)
-	c.Only(c.founders()...).OnEach("systemd-run -q --nice 5 sha256sum /dev/zero")
-	c.isCalledHealthy(20)
+	c.Only(c.founders()...).CheckNoAlarmWhileBusy()
 
 	if !cluster.hasDevice { // a device beside three nodes would be a weakness
 		c.Must(cli.ExitOK, "add", c.Names()[c.size], "--yes")
-		c.isCalledHealthy(3)
+		c.CheckNoAlarm(3)
 	}
 }
 
@@ -63,13 +51,13 @@ func TestNodeMaintenanceRaisesNoAlarm(t *testing.T) {
 	keys, _ := filepath.Glob(filepath.Join(c.AdminHome, ".ssh", "*.pub"))
 	backup := c.CtlCommand(t.Context(), "backup", filepath.Join(t.TempDir(), "backup.age"), "--recipient", keys[0])
 	c.Try(backup.Start())
-	c.isCalledHealthy(3)
+	c.CheckNoAlarm(3)
 	c.Try(backup.Wait())
 
 	c.Must(cli.ExitOK, "drain", "n4")
-	c.isCalledHealthy(3)
+	c.CheckNoAlarm(3)
 	c.Must(cli.ExitOK, "park", "n4", "--yes")
-	c.isCalledHealthy(3)
+	c.CheckNoAlarm(3)
 }
 
 // An action that takes a few seconds is no reason to doubt the failover.
@@ -83,7 +71,7 @@ func TestNodeASlowStartRaisesNoAlarm(t *testing.T) {
   <instance_attributes id="slow-a"><nvpair id="slow-sleep" name="op_sleep" value="5"/></instance_attributes>
 </primitive>'`)
 	c.Await("the resource is starting", func() bool { return c.succeeds("n1", "crm_mon -1 | grep 'slow.*Starting'") })
-	c.isCalledHealthy(1)
+	c.CheckNoAlarm(1)
 }
 
 // Pacemaker shows a node in standby while it joins.

@@ -51,15 +51,23 @@ func (s *Site) GoodStatus(flags ...string) status.Status {
 	return st
 }
 
-// CheckNoAlarmWhileBusy keeps every node's processor busy, and requires exit code 0 from status and doctor 20 times in a row.
+// CheckNoAlarm requires that status and doctor call the cluster healthy, so many times in a row.
+func (s *Site) CheckNoAlarm(times int, flags ...string) {
+	s.T.Helper()
+	for range times {
+		s.Must(cli.ExitOK, append(flags, "status")...)
+		if r := s.Must(cli.ExitOK, append(flags, "doctor")...); strings.Count(r.Out, "\n") != 1 {
+			s.T.Fatalf("the answer has more than one line: %v", r)
+		}
+	}
+}
+
+// CheckNoAlarmWhileBusy is CheckNoAlarm while every node's processor is busy.
 func (s *Site) CheckNoAlarmWhileBusy(flags ...string) {
 	s.T.Helper()
 	s.GoodStatus(flags...)
 	s.OnEach("systemd-run -q --nice 5 sha256sum /dev/zero")
-	for range 20 {
-		s.Must(cli.ExitOK, append(flags, "status")...)
-		s.Must(cli.ExitOK, append(flags, "doctor")...)
-	}
+	s.CheckNoAlarm(20, flags...)
 }
 
 // HealthyOn is Healthy for a cluster of so many links.
