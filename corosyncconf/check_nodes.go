@@ -32,10 +32,10 @@ var nodeCodes = []CodeInfo{
 	{CodeLoopback, Bad, "a node has a loopback address, which other nodes cannot reach"},
 	{CodeAddress, Bad, "an address is not a valid unicast address"},
 	{CodeNoAddress, Bad, "a node has no address, so it can never join, but it still counts towards the expected votes"},
-	{CodeLinkLocal, Warning, "a node has an IPv6 link-local address, which is ambiguous without an interface"},
+	{CodeLinkLocal, Warning, "a node has an IPv6 link-local address, which corosync can use only on the machine's second interface"},
 	{CodeBadName, Warning, "a node name is not a valid host name"},
-	{CodeManyNodes, Warning, "the cluster has more nodes than Linux distributions support"},
-	{CodeTooManyNodes, Bad, "the cluster has more nodes than corosync can handle"},
+	{CodeManyNodes, Warning, fmt.Sprintf("the cluster has more than %d nodes, the most that Red Hat and SUSE support", supportedNodes)},
+	{CodeTooManyNodes, Bad, fmt.Sprintf("the cluster has more than %d nodes, the most that corosync can handle", maxNodes)},
 }
 
 const (
