@@ -28,8 +28,26 @@ type idPool struct {
 	request guestid.Request
 	lowest  int
 	isUsed  map[string]bool // by a guest, or by what a deleted guest has left, on any machine that was read
+	retired []idRange       // what Proxmox VE has recorded as used before; an explicit request may still name these
 	unread  error           // why other ids may be in use too
 	applied []string        // the old ids of the request that were needed
+}
+
+// idRange includes both of its ends.
+type idRange struct{ first, last int }
+
+// readRetiredIDs reads the list of all ids that guests have had, in which a line is ID or FIRST-LAST (GuestID.pm).
+// Backups on a storage that is no longer attached may still have such an id.
+func readRetiredIDs(db pmxcfs.Database) (ranges []idRange) {
+	for line := range strings.FieldsSeq(db["virtual-guest/used-guest-ids"]) {
+		from, to, _ := strings.Cut(line, "-")
+		first, firstErr := strconv.ParseInt(from, 10, 31)
+		last, lastErr := strconv.ParseInt(cmp.Or(to, from), 10, 31)
+		if firstErr == nil && lastErr == nil { // Proxmox VE skips the other lines too
+			ranges = append(ranges, idRange{int(first), int(last)})
+		}
+	}
+	return ranges
 }
 
 // firstGuestID is the lowest id that Proxmox VE accepts.
@@ -47,7 +65,10 @@ func (d Databases) newIDPool(request guestid.Request) *idPool {
 		for _, id := range mentionedIDs(db) {
 			p.isUsed[id] = true
 		}
+		p.retired = append(p.retired, readRetiredIDs(db)...)
 	}
+	slices.SortFunc(p.retired, func(a, b idRange) int { return cmp.Compare(a.first, b.first) })
+
 	for _, name := range slices.Sorted(maps.Keys(d.data)) {
 		p.unread = cmp.Or(p.unread, node.WrapError(name, d.data[name].err))
 		for _, v := range d.data[name].volumes {
@@ -57,10 +78,14 @@ func (d Databases) newIDPool(request guestid.Request) *idPool {
 	return p
 }
 
-// takeFree returns the lowest id that is free, and that the request does not name.
+// takeFree returns the lowest id that is neither used nor retired, and that the request does not name.
 func (p *idPool) takeFree() string {
 	named := slices.Collect(maps.Values(p.request.NewIDs))
 	for ; ; p.lowest++ {
+		for len(p.retired) > 0 && p.retired[0].first <= p.lowest {
+			p.lowest = max(p.lowest, p.retired[0].last+1)
+			p.retired = p.retired[1:]
+		}
 		if id := strconv.Itoa(p.lowest); !p.isUsed[id] && !slices.Contains(named, id) {
 			p.isUsed[id] = true
 			return id

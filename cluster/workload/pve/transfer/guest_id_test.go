@@ -47,6 +47,24 @@ func TestANewGuestIDInheritsNothing(t *testing.T) {
 	}
 }
 
+func TestAutoTakesNoIDThatWasUsedBefore(t *testing.T) {
+	for list, want := range map[string]string{
+		"":                        "101",
+		"101\n":                   "102",
+		"104-200\n100-103\n150\n": "201",
+		"102-999\n":               "101",
+		"100-900000000\n":         "900000001",
+		"x\n105-101\n":            "101",
+	} {
+		used := pmxcfs.Database{"virtual-guest/used-guest-ids": list}
+		for _, sides := range [][2]pmxcfs.Database{{used, nil}, {nil, used}} {
+			if ps, transfers := joinWithTakenID(t, "auto", sides[0], sides[1]); ps.Err() != nil || transfers[0].IDChanges[0].New != want {
+				t.Errorf("%q: want %s: %v %+v", list, want, ps, transfers[0].IDChanges)
+			}
+		}
+	}
+}
+
 func TestSettingsFollowTheNewGuestID(t *testing.T) {
 	ps, transfers := joinWithTakenID(t, "100=500", nil, pmxcfs.Database{
 		vmFile: "scsi0: local-lvm:vm-100-disk-0\nscsi1: local-lvm:vm-9999-disk-0\n", "firewall/100.fw": "[RULES]\n", "?running": "vm:100",
