@@ -125,8 +125,9 @@ systemctl start pve-cluster`)
 	s.MustOn("n2", cli.ExitOK, "status")
 }
 
-//suite:pve 100s
-func TestNodePVERenameStartsWhatTheBootHasMissed(t *testing.T) {
+// bootUnderANewName returns a cluster whose n3 has booted as pve3, and so has not started its onboot VM 100. VM 101 has no onboot.
+func bootUnderANewName(t *testing.T) pveSite {
+	t.Helper()
 	s := newPVESite(t, 3)
 	s.Must(cli.ExitOK, "create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String())
 	s.prepareForGuests()
@@ -136,7 +137,25 @@ func TestNodePVERenameStartsWhatTheBootHasMissed(t *testing.T) {
 	s.Try(s.Node("n3").Kill(t.Context()))
 	s.Try(s.Node("n3").Boot(t.Context()))
 	s.awaitWritable("n3")
+	return s
+}
 
+//suite:pve 100s
+func TestNodePVERenameStartsWhatTheBootHasMissed(t *testing.T) {
+	s := bootUnderANewName(t)
 	s.Shows(cli.ExitOK, "rename", "n3", "pve3", "--yes")
 	s.HasOutput("n3", "qm status 100; qm status 101", "status: running status: stopped")
+}
+
+// The admin may have restored the guest elsewhere in the meantime.
+//
+//suite:pve 100s
+func TestNodePVEAResumedRenameRespectsOnboot(t *testing.T) {
+	s := bootUnderANewName(t)
+	s.KillAt("n3", "do certificate", "rename", "n3", "pve3", "--yes")
+	s.On("n3", "qm set 100 --onboot 0")
+
+	s.Shows(cli.ExitOK, "op", "resume", "--yes")
+	s.On("n3", "grep -q ' do onboot$' /var/lib/clusterctl/op/*/log")
+	s.HasOutput("n3", "qm status 100", "status: stopped")
 }
