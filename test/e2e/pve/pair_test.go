@@ -152,8 +152,8 @@ func TestNodePVEPairUpgradesWithAnHAGuest(t *testing.T) {
 
 func (s pveSite) recommendsNoHA(reason string) {
 	s.T.Helper()
-	for _, command := range []string{"doctor", "whatif"} {
-		r := s.Ctl(command)
+	for _, command := range [][]string{{"doctor", "-v"}, {"whatif"}} { // doctor shows the limits of a design only with -v
+		r := s.Ctl(command...)
 		s.T.Log(command, r)
 		if s.Mentions(r, reason); strings.Contains(r.Out+r.Err, "ha-manager add") {
 			s.T.Errorf("%s recommends HA", command)
