@@ -43,7 +43,7 @@ func (inventory Inventory) isSharedKind(kind string) bool {
 			return true
 		}
 	}
-	return slices.Contains(sharedKinds, kind)
+	return slices.Contains(pveconf.SharedTypes, kind)
 }
 
 // NewSite reads the settings from a node with quorum, if there is one.

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/workload/pve/migration"
+	"clusterctl/cluster/workload/pve/pveconf"
 )
 
 // The tables in this file list the settings that the forecasts know. All others are unread. N stands for the number of a key.
@@ -134,7 +135,7 @@ var datacenterSchema = schema{
 	keys: newSettings("crs fencing ha max_workers migration migration_unsecure", harmless{
 		isLimit: "bwlimit",
 		isNotAtStart: `consent-text console description email_from http_proxy keyboard language location mac_prefix next-id notify
-			registered-tags tag-style u2f user-tag-access webauthn`,
+			registered-tags tag-style token-policy u2f user-tag-access webauthn`,
 
 		"the job status shows whether replication is working": "replication",
 	}),
@@ -145,9 +146,7 @@ var datacenterSchema = schema{
 var (
 	// copyableKinds are the kinds of storage from which a migration copies local disks (QemuMigrate.pm, LXC/Migrate.pm).
 	copyableKinds = []string{"btrfs", "dir", "lvm", "lvmthin", "zfspool"}
-	// sharedKinds are shared without saying so (Storage/Plugin.pm). A node with plugins of other vendors is asked for more.
-	sharedKinds  = []string{"cephfs", "cifs", "glusterfs", "iscsi", "iscsidirect", "nfs", "pbs", "rbd", "zfs"}
-	storageKinds = risk.Settings{Kind: "storage type", Modelled: slices.Concat(copyableKinds, sharedKinds)}
+	storageKinds  = risk.Settings{Kind: "storage type", Modelled: slices.Concat(copyableKinds, pveconf.SharedTypes)}
 )
 
 // settingName matches what can be the name of a key or an option. Proxmox VE ignores a line with anything else.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"clusterctl/cluster/workload/pve/pveconf"
 )
 
 // unreadOnPurpose has the settings that can depend on anything of a node.
@@ -28,7 +30,7 @@ func TestEverySettingOfProxmoxVEIsDecided(t *testing.T) {
 	}
 	schemas := map[string]schema{
 		"vm": vmSchema, "ct": containerSchema, "datacenter": datacenterSchema,
-		"storage": {keys: storageKinds}, "shared": {keys: newSettings(strings.Join(sharedKinds, " "))},
+		"storage": {keys: storageKinds}, "shared": {keys: newSettings(strings.Join(pveconf.SharedTypes, " "))},
 	}
 	for line := range strings.Lines(string(sample)) {
 		f := strings.Fields(line)

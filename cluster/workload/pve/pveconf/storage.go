@@ -22,9 +22,12 @@ func (e Entry) IsShared() bool {
 	return slices.Contains(ShareableTypes, e.Kind) || StorageOptions(e)["shared"] != ""
 }
 
-// ShareableTypes are the types of storage that several machines can use, even if
-// their entry does not say so.
-var ShareableTypes = []string{"nfs", "cifs", "glusterfs", "cephfs", "rbd", "iscsi", "iscsidirect", "zfs", "drbd", "pbs", "esxi"}
+var (
+	// SharedTypes are the types of storage that Proxmox VE treats as shared, even if their entry does not say so (Storage/Plugin.pm).
+	SharedTypes = []string{"nfs", "cifs", "glusterfs", "cephfs", "rbd", "iscsi", "iscsidirect", "zfs", "pbs", "nvmeof"}
+	// ShareableTypes are all types that several machines can use. drbd needs a plugin, and esxi is only a source of imports.
+	ShareableTypes = slices.Concat(SharedTypes, []string{"drbd", "esxi"})
+)
 
 // StorageOptions returns the options of a storage in one spelling, without its list of nodes.
 func StorageOptions(e Entry) map[string]string {
@@ -144,7 +147,7 @@ func JoinOptions(options map[string]string) string {
 var storageTuning = []string{
 	"content", "disable", "prune-backups", "maxfiles", "max-protected-backups", "bwlimit", "preallocation", "format", "sparse",
 	"blocksize", "mkdir", "create-base-path", "create-subdirs", "is_mountpoint", "options", "smbversion", "fingerprint", "krbd",
-	"nocow", "saferemove", "saferemove_throughput", "saferemove-stepsize",
+	"nocow", "saferemove", "saferemove_throughput", "saferemove-stepsize", "fast-io-fail-tmo",
 }
 
 // CephKeyringOf returns the file below /etc/pve that has the key of a Ceph storage.
