@@ -19,14 +19,23 @@ sub add_properties {
 }
 
 # Some tables are private, so they are read from the module's text.
-sub source_of {
+sub text_of {
     my ($module, $table) = @_;
     my ($text) = PVE::Tools::file_get_contents($INC{$module}) =~ /^my \$$table = (\{.*?^\});/ms;
-    return eval($text // '') || die "$module has no table $table\n";
+    return $text // die "$module has no table $table\n";
+}
+
+sub source_of {
+    return eval(text_of(@_)) || die $@;
 }
 
 add_properties('vm', PVE::QemuServer::json_config_properties({}, 0, 1));
-add_properties('ct', PVE::LXC::Config->json_config_properties({}));
+
+# The API leaves out the keys that only Proxmox VE itself writes.
+my $writable = PVE::LXC::Config->json_config_properties({});
+add_properties('ct', $writable);
+$lines{"ct $_"} = 1 for grep { !$writable->{$_} } text_of('PVE/LXC/Config.pm', 'confdesc') =~ /^    '?([\w-]+)'? => /mg;
+
 add_properties('datacenter', PVE::DataCenterConfig::get_datacenter_schema()->{properties});
 $lines{"ct $_"} = 1 for keys source_of('PVE/LXC/Config.pm', 'valid_lxc_conf_keys')->%*;
 $lines{"storage $_"} = 1 for PVE::Storage::Plugin->lookup_types()->@*;

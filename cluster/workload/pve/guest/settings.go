@@ -48,7 +48,7 @@ type schema struct {
 }
 
 var keysOfAllGuests = harmless{
-	isNotAtStart: "description onboot parent protection snaptime startup tags template",
+	isNotAtStart: "description meta onboot parent protection snaptime startup tags template",
 	isInsideOnly: "nameserver ostype searchdomain",
 	isLimit:      "cpulimit cpuunits",
 }
@@ -74,7 +74,7 @@ var vmSchema = schema{
 				startdate tablet tdf vcpus vmgenid watchdog`,
 			isInsideOnly: "cipassword citype ciupgrade ciuser ipconfigN sshkeys",
 			isLimit:      "allow-ksm balloon migrate_downtime migrate_speed shares",
-			isNotAtStart: "autostart keephugepages meta running-nets-host-mtu runningcpu runningmachine vmstatestorage",
+			isNotAtStart: "autostart keephugepages running-nets-host-mtu runningcpu runningmachine vmstatestorage",
 		}),
 	options: map[string]risk.Settings{
 		"cdrom": diskOptions, "efidiskN": diskOptions, "ideN": diskOptions, "sataN": diskOptions, "scsiN": diskOptions,
