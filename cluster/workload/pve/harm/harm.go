@@ -3,6 +3,7 @@ package harm
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/problem"
@@ -43,8 +44,15 @@ func (e Estate) hasStorageFor(job pveconf.Entry, home string) bool {
 	return e.canUse(job.Text("storage"), home) && (!pveconf.IsTrue(pveconf.MainOption(fleecing, "enabled")) || e.canUse(pveconf.Option(fleecing, "storage"), home))
 }
 
-// canUse reports whether a storage is enabled on a node. An empty id stands for a path, which needs no storage.
+// canUse reports whether a storage is enabled on a node, and also the storage whose volume it is built on, as LVM may be.
 func (e Estate) canUse(id, home string) bool {
+	storage, _ := e.DB.FindEntry(pveconf.StorageFile, id)
+	base, _, _ := strings.Cut(storage.Text("base"), ":")
+	return e.isEnabled(id, home) && e.isEnabled(base, home)
+}
+
+// isEnabled reports whether a storage is enabled on a node. An empty id stands for a path, which needs no storage.
+func (e Estate) isEnabled(id, home string) bool {
 	storage, exists := e.DB.FindEntry(pveconf.StorageFile, id)
 	return id == "" || exists && storage.IsForNode(home) && !pveconf.IsTrue(storage.Text("disable"))
 }

@@ -66,3 +66,19 @@ func TestAMoveThatCostsAGuestItsBackupsIsFound(t *testing.T) {
 		}
 	}
 }
+
+func TestAGuestCannotStartWithoutTheBaseOfItsStorage(t *testing.T) {
+	const group, san = "lvm: vg\n\tvgname vg\n\tbase san:lun0\n\n", "nvmeof: san\n\tsubsysnqn nqn.2026-01.org.example:a\n"
+	before := Estate{DB: pmxcfs.Database{pveconf.StorageFile: group + san}}
+	for option, want := range map[string]string{
+		"":              "[]",
+		"\tdisable 1\n": "[vm:100 unstartable vg]",
+		"\tnodes n2\n":  "[vm:100 unstartable vg]",
+	} {
+		after := Estate{DB: pmxcfs.Database{pveconf.StorageFile: group + san + option}}
+		got := describeHarm(ToStart(before, after, pveconf.GuestAt("vm:100", "n1"), []pveconf.Volume{{Storage: "vg"}}))
+		if fmt.Sprint(got) != want {
+			t.Errorf("%q: got %v, want %s", option, got, want)
+		}
+	}
+}
