@@ -82,7 +82,9 @@ func (e Entry) IsSamePlace(other Entry) bool {
 		return false
 	}
 	a, b := StorageLocation(e), StorageLocation(other)
-	ignored := []string{"shared", "mountpoint", "username", "domain", "port", "encryption-key", "master-pubkey"}
+	ignored := []string{
+		"shared", "mountpoint", "username", "domain", "port", "encryption-key", "master-pubkey", "portals", "managed-multipath",
+	}
 	if directory := e.diskDirectory(); directory != "" && directory == other.diskDirectory() {
 		ignored = append(ignored, "content-dirs", "snapshot-as-volume-chain") // each would list the other's disks
 	}
@@ -147,7 +149,7 @@ func JoinOptions(options map[string]string) string {
 var storageTuning = []string{
 	"content", "disable", "prune-backups", "maxfiles", "max-protected-backups", "bwlimit", "preallocation", "format", "sparse",
 	"blocksize", "mkdir", "create-base-path", "create-subdirs", "is_mountpoint", "options", "smbversion", "fingerprint", "krbd",
-	"nocow", "saferemove", "saferemove_throughput", "saferemove-stepsize", "fast-io-fail-tmo",
+	"nocow", "saferemove", "saferemove_throughput", "saferemove-stepsize", "on-volume-remove", "fast-io-fail-tmo",
 }
 
 // CephKeyringOf returns the file below /etc/pve that has the key of a Ceph storage.

@@ -118,3 +118,16 @@ func TestAnRBDStorageTakesTheClustersName(t *testing.T) {
 		})
 	}
 }
+
+// With two names, each side would take the other's volumes for unused ones.
+func TestOneSANNeverGetsTwoNames(t *testing.T) {
+	san := func(id, portals string) pmxcfs.Database {
+		entry := "nvmeof: " + id + "\n\tsubsysnqn nqn.2026-01.org.example:a\n\tportals " + portals + "\n"
+		return pmxcfs.Database{"storage.cfg": installedLocal + entry}
+	}
+	own := san("nvme", "10.0.0.8,10.0.0.9")
+	own[vmFile] = "scsi0: nvme:lun0\n"
+	if ps, _ := checkJoin(t, installed("n1", san("san", "10.0.0.9")), installed("n2", own)); ps.Err() == nil {
+		t.Errorf("the join is not refused: %v", ps)
+	}
+}
