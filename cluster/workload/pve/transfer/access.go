@@ -126,7 +126,14 @@ func realmOptions(db pmxcfs.Database, realm string) map[string]string {
 	return options
 }
 
+// addTokens adds the tokens of root and of the added users. If the cluster has a policy for tokens that the machine
+// lacks, all stay behind, because Proxmox VE applies it only when it creates or changes a token.
 func (a *accessTransfer) addTokens() {
+	const policy = "token-policy"
+	if required := datacenterOption(a.cluster, policy); required != "" && required != datacenterOption(a.own, policy) {
+		return
+	}
+
 	for _, l := range a.mine.OfKind("token") {
 		user, _, _ := strings.Cut(l.Name(), "!")
 		isTaken := a.theirs.Mentions(l.Name()) || secretsOf(a.cluster[tokensFile], l.Name()) != ""

@@ -60,6 +60,27 @@ func TestPermissionsReachOnlyWhatTheMachineBrings(t *testing.T) {
 	}
 }
 
+func TestTokensDoNotBypassTheClustersPolicy(t *testing.T) {
+	const policy = "token-policy: require-expiry=1\n"
+	for _, tt := range []struct {
+		cluster, own string
+		arrives      bool
+	}{
+		{cluster: policy},
+		{cluster: policy, own: policy, arrives: true},
+		{own: policy, arrives: true},
+	} {
+		own := pmxcfs.Database{vmFile: "memory: 48\n", "user.cfg": "token:root@pam!a:0:1::\n", "datacenter.cfg": tt.own}
+		ps, transfers := checkJoin(t, installed("n1", pmxcfs.Database{"datacenter.cfg": tt.cluster}), installed("n2", own))
+		if arrives := strings.Contains(written(t, transfers[0])["user.cfg"], "root@pam!a"); arrives != tt.arrives {
+			t.Errorf("%+v: the token arrives: %v", tt, arrives)
+		}
+		if !tt.arrives && !ps.HasCode(problem.CodeOwnSettings, "n2") {
+			t.Errorf("%+v: the token is lost silently: %v", tt, ps)
+		}
+	}
+}
+
 func TestImportedUsersDoNotGainTheDisksOfALaterMachine(t *testing.T) {
 	const alice, onZFS = "user:alice@pve:1:0::::::\n", "scsi0: local-zfs:vm-100-disk-0\n"
 	for access, wantRole := range map[string]string{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path"
 	"slices"
 
 	"clusterctl/cluster/format/backupfile"
@@ -146,4 +147,14 @@ func warnOfLost(ps *problem.Problems, f *node.Facts, lost pmxcfs.Settings) {
 		ps.AddHarm(problem.CodeOwnSettings, []string{f.Node}, f.Node, howto.Say(howToRecreate),
 			"the node's /etc/pve will be replaced with the cluster's, so these settings will be lost: %s", lost)
 	}
+}
+
+// datacenterOption returns the value of a key in datacenter.cfg, or "".
+func datacenterOption(db pmxcfs.Database, key string) (value string) {
+	for _, s := range pmxcfs.DatacenterSettings("", db[path.Base(node.PVEDatacenterPath)]) {
+		if s.Name == key {
+			value = s.Content
+		}
+	}
+	return value
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,12 +53,8 @@ func readRetiredIDs(db pmxcfs.Database) (ranges []idRange) {
 const firstGuestID = 100
 
 func (d Databases) newIDPool(request guestid.Request) *idPool {
-	p := &idPool{request: request, lowest: firstGuestID, isUsed: map[string]bool{}}
-	for _, s := range pmxcfs.DatacenterSettings("", d.cluster[path.Base(node.PVEDatacenterPath)]) {
-		if s.Name == "next-id" {
-			p.lowest = max(p.lowest, pveconf.ParseCount(pveconf.Option(s.Content, "lower")))
-		}
-	}
+	lower := pveconf.ParseCount(pveconf.Option(datacenterOption(d.cluster, "next-id"), "lower"))
+	p := &idPool{request: request, lowest: max(firstGuestID, lower), isUsed: map[string]bool{}}
 
 	for _, db := range append(slices.Collect(maps.Values(d.own)), d.cluster) {
 		for _, id := range mentionedIDs(db) {
