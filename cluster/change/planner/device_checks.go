@@ -197,7 +197,7 @@ func (s DeviceSpec) checkMembers(
 		isWatchdogTooShort := m.Watchdog > 0 && m.Watchdog < 30
 		if n.Facts.Units["sbd"].Running() && isWatchdogTooShort {
 			ps.Add(problem.CodeFence, n.Name,
-				howto.Say(fmt.Sprintf("Set SBD_WATCHDOG_TIMEOUT to 35 on the node, and the Pacemaker property %s to 70.", pacemaker.WatchdogProperty(n.Facts))),
+				howto.Say(fmt.Sprintf("Set the Pacemaker property %s to 70, and then SBD_WATCHDOG_TIMEOUT to 35 on the node.", pacemaker.WatchdogProperty(n.Facts))),
 				"diskless sbd would reset the node: the watchdog timeout is %d s, but a quorum device can take 30 s to respond",
 				m.Watchdog)
 		}
