@@ -57,6 +57,13 @@ print_identity() {
     grep -E '^(hostname|name|meta):' <<<"$guest_config"
 }
 
+# is_same_guest IDENTITY: follows read_guest. Proxmox VE adds a uid to an existing guest when it next writes the file.
+is_same_guest() {
+  [ "$1" != "$guest_identity" ] || return 0
+  [ -n "$guest_node" ] || return 1
+  [ "$1" = "$(print_identity | sed -E '/^meta:/{s/,?(rtime|uid)=[^,]*//g; /^meta: *$/d}' | cksum | cut -d ' ' -f 1)" ]
+}
+
 write_receipt() { # GUEST PLACES STATE HOMES [SINCE]
   local file=$RECEIPTS/$1
   mkdir -p "$RECEIPTS" || return
@@ -109,7 +116,7 @@ print_change() {
 find_change() {
   if [ -z "$guest_node" ]; then
     echo deleted
-  elif [ "$guest_identity" != "$receipt_identity" ]; then
+  elif ! is_same_guest "$receipt_identity"; then
     echo replaced
   elif ha_shows guest "$1"; then
     echo managed

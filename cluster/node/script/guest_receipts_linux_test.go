@@ -27,7 +27,14 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 			"read_nodes; read_guest vm:101; write_receipt vm:101 2 due 1; "
 		bothBack = "send n2 migrate 'vm:100=n1 vm:101=n1 back' 2>/dev/null; cat tried; exit"
 	)
+	write := func(config string) string { return "printf '" + config + "' >/etc/pve/local/qemu-server/100.conf; " }
 	for name, c := range map[string]struct{ events, want string }{
+		"it gets a uid on its target": {write(`name: a\n`) + away + write(`meta: rtime=5,uid=b\nname: a\n`) + back, "running on n1"},
+		"it gets a uid beside its creation time": {
+			write(`meta: ctime=1\n`) + away + write(`meta: ctime=1,rtime=5,uid=b\n`) + back, "running on n1"},
+		"replaced by a namesake with another uid": {
+			write(`meta: rtime=5,uid=b\nname: a\n`) + away + write(`meta: rtime=6,uid=c\nname: a\n`) + back,
+			left + "its ID now belongs to another guest\nrunning on n2"},
 		"passed on by a second drain": {away + passOn + back, "running on n1"},
 		"crashed on its target": {away + ": >running; send n2 aliveguests vm:100; send n2 aliveguests vm:100 && " + back,
 			"these guests crashed or shut themselves down after migration: vm:100\n" +

@@ -52,7 +52,7 @@ restore_job() { # GUEST JOB FILE
     record=$(list_records_with_datasets "$peer" "$1") || return
   fi
 
-  if [ "$identity" != "$guest_identity" ] || [ -z "$target" ]; then
+  if ! is_same_guest "$identity" || [ -z "$target" ]; then
     warn "replication job $2 was not recreated, because its guest or its target no longer exists"
   elif [ -n "${record-}" ]; then # that node has failed too, and has newer data now
     sed "1s/ .*/ $own_id/" "$3" | write_pve_file "${RECEIPTS#/etc/pve/}/job-$peer-$2" || return

@@ -68,7 +68,8 @@ free_old_cloudinit() {
   local identity section volume list=$RECEIPTS/volumes-$own_id-$1
   [ -e "$list" ] || return 0
   while read -r identity section volume; do
-    [[ $section == cloudinit && $identity == "$guest_identity" ]] || continue
+    [ "$section" = cloudinit ] || continue
+    is_same_guest "$identity" || continue
     has_local_volume "$1" "$volume"
     case $? in
     0) run_quietly pvesm free "$volume" </dev/null || return ;;
@@ -84,7 +85,7 @@ restore_volumes() {
   while read -r identity section key value; do
     [ "$section" != cloudinit ] || continue
     volume=$(grep -oP '(^|,)(file=|volume=)?\K[\w.-]+:[^,]+' <<<"$value" | head -n 1)
-    if [[ $guest_node != "$ha_node" || $identity != "$guest_identity" ]]; then
+    if [ "$guest_node" != "$ha_node" ] || ! is_same_guest "$identity"; then
       warn "volume $volume remains on this node without a guest, because $1 has not returned"
       continue
     fi
