@@ -3,7 +3,6 @@ package harm
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"clusterctl/cluster/format/hosts"
 	"clusterctl/cluster/problem"
@@ -47,8 +46,7 @@ func (e Estate) hasStorageFor(job pveconf.Entry, home string) bool {
 // canUse reports whether a storage is enabled on a node, and also the storage whose volume it is built on, as LVM may be.
 func (e Estate) canUse(id, home string) bool {
 	storage, _ := e.DB.FindEntry(pveconf.StorageFile, id)
-	base, _, _ := strings.Cut(storage.Text("base"), ":")
-	return e.isEnabled(id, home) && e.isEnabled(base, home)
+	return e.isEnabled(id, home) && e.isEnabled(storage.BaseStorage(), home)
 }
 
 // isEnabled reports whether a storage is enabled on a node. An empty id stands for a path, which needs no storage.

@@ -17,6 +17,12 @@ func (e Entry) IsForNode(hostname string) bool {
 	return len(nodes) == 0 || e.ID == LocalStorage || slices.ContainsFunc(nodes, isItself)
 }
 
+// BaseStorage returns the storage that has the volume on which this one is built, as LVM may be on iSCSI, or "".
+func (e Entry) BaseStorage() string {
+	id, _, _ := strings.Cut(e.Text("base"), ":")
+	return id
+}
+
 // IsShared reports whether several machines can use a storage.
 func (e Entry) IsShared() bool {
 	return slices.Contains(ShareableTypes, e.Kind) || StorageOptions(e)["shared"] != ""
@@ -96,6 +102,13 @@ func (e Entry) IsSamePlace(other Entry) bool {
 		delete(b, key)
 	}
 	return maps.Equal(a, b)
+}
+
+// MayBeSamePlace is IsSamePlace if the servers are the same. One server can have several addresses, and two can have equal
+// exports or iSCSI targets.
+func (e Entry) MayBeSamePlace(other Entry) bool {
+	anywhere := func(e Entry) Entry { return e.WithValue("server", "").WithValue("portal", "") }
+	return anywhere(e).IsSamePlace(anywhere(other))
 }
 
 // diskDirectory returns the subdirectory in which a storage keeps the disks of guests, or "" if it takes none.

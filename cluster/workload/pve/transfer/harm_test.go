@@ -1,6 +1,7 @@
 package transfer_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -120,14 +121,15 @@ func TestAnRBDStorageTakesTheClustersName(t *testing.T) {
 }
 
 // With two names, each side would take the other's volumes for unused ones.
-func TestOneSANNeverGetsTwoNames(t *testing.T) {
-	san := func(id, portals string) pmxcfs.Database {
-		entry := "nvmeof: " + id + "\n\tsubsysnqn nqn.2026-01.org.example:a\n\tportals " + portals + "\n"
-		return pmxcfs.Database{"storage.cfg": installedLocal + entry}
-	}
-	own := san("nvme", "10.0.0.8,10.0.0.9")
-	own[vmFile] = "scsi0: nvme:lun0\n"
-	if ps, _ := checkJoin(t, installed("n1", san("san", "10.0.0.9")), installed("n2", own)); ps.Err() == nil {
-		t.Errorf("the join is not refused: %v", ps)
+func TestOneSANDoesNotSilentlyGetTwoNames(t *testing.T) {
+	for _, entry := range []string{
+		"nvmeof: %s\n\tsubsysnqn nqn.2026-01.org.example:a\n\tportals %s\n",
+		"iscsi: %s\n\ttarget iqn.2026-01.org.example:a\n\tportal %s\n",
+	} {
+		cluster := pmxcfs.Database{"storage.cfg": installedLocal + fmt.Sprintf(entry, "san", "10.0.0.9")}
+		own := pmxcfs.Database{"storage.cfg": installedLocal + fmt.Sprintf(entry, "array", "10.0.0.8"), vmFile: "scsi0: array:lun0\n"}
+		if ps, _ := checkJoin(t, installed("n1", cluster), installed("n2", own)); !ps.HasCode(problem.CodeGuests, "n2") {
+			t.Errorf("%s: the join does not object: %v", entry, ps)
+		}
 	}
 }

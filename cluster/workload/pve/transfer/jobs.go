@@ -293,7 +293,7 @@ func (t *transfer) hasStorageOf(job pveconf.Entry) bool {
 		return true
 	}
 	return slices.ContainsFunc(t.own.Entries(pveconf.StorageFile), func(own pveconf.Entry) bool {
-		return own.MayBeMountedByHand() || own.WithValue("server", "").IsSamePlace(target.WithValue("server", ""))
+		return own.MayBeMountedByHand() || own.MayBeSamePlace(target)
 	})
 }
 

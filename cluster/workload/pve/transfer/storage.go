@@ -46,8 +46,7 @@ func (t *transfer) addStorage(id, content string) {
 	if !slices.Contains(t.storages, id) {
 		t.storages = append(t.storages, id)
 		t.mergeStorage(own)
-		base, _, _ := strings.Cut(own.Text("base"), ":") // LVM on an iSCSI LUN
-		t.addStorage(base, "")
+		t.addStorage(own.BaseStorage(), "")
 	}
 
 	theirs, exists := t.cluster.FindEntry(pveconf.StorageFile, id)
