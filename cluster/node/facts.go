@@ -113,7 +113,7 @@ type UsedIDs struct {
 	Version uint64
 }
 
-// Version is a corosync version. Major 0 means that it is not installed.
+// Version is the version of a program, usually corosync. Major 0 means that it is not installed.
 type Version struct {
 	Major, Minor, Patch int
 }

@@ -30,6 +30,7 @@ type Config struct {
 	StartsAtBoot bool
 	HasClipboard bool // that of VNC
 
+	hasUID   bool // see firstVersionWithUIDs
 	cpu      virtualCPU
 	mtus     []nicMTU
 	Snippets []pveconf.Volume // the files of cicustom
@@ -127,6 +128,8 @@ func (c *Config) set(key, value string) {
 		c.IsTemplate = pveconf.IsTrue(value)
 	case key == "onboot":
 		c.StartsAtBoot = pveconf.IsTrue(value)
+	case key == "meta":
+		c.hasUID = pveconf.Option(value, "uid") != ""
 	case key == "lock":
 		c.Lock = value
 	case key == "memory":

@@ -40,6 +40,7 @@ type Host struct {
 	Interfaces              []string
 
 	name           string
+	dropsUIDs      bool
 	cpu            processor
 	mtus           map[string]int // by interface
 	sharedKinds    []string       // of storage; only a node with plugins of other vendors is asked

@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -18,11 +19,22 @@ func (h *Host) readEquipment(sec map[string]node.Section, name string) {
 	h.sharedKinds = strings.Fields(sec["shared-kinds"].Unchecked())                  // without it, a plugin's storage counts as local
 	h.storageReports = parseStorageReports(sec["storage"].Unchecked(), name)         // pvestatd may not have reported yet
 	h.now, _ = strconv.ParseInt(strings.TrimSpace(sec["clock"].Unchecked()), 10, 40) // without it, any report counts as recent
+	h.dropsUIDs = dropsUIDs(sec["release"].Unchecked())                              // Proxmox VE also trusts a node whose version it does not know
 	h.mtus = map[string]int{}
 	for line := range strings.Lines(sec["mtus"].Unchecked()) { // grep fails if a guest's NIC has just gone
 		file, mtu, _ := strings.Cut(line, ":")
 		h.mtus[path.Base(path.Dir(file))] = pveconf.ParseCount(mtu)
 	}
+}
+
+// firstVersionWithUIDs gives each guest a uid in its key meta, and refuses to migrate it to an older node (GuestIdentity.pm).
+var firstVersionWithUIDs = node.Version{Major: 9, Minor: 2, Patch: 33}
+
+// dropsUIDs reports whether a version of Proxmox VE is known to be older than firstVersionWithUIDs.
+func dropsUIDs(version string) bool {
+	var v node.Version
+	_, err := fmt.Sscanf(version, "%d.%d.%d", &v.Major, &v.Minor, &v.Patch)
+	return err == nil && v.Compare(firstVersionWithUIDs) < 0
 }
 
 // shrinkableARC returns the MiB that the cache of ZFS gives back on demand. MemAvailable leaves them out.

@@ -31,6 +31,7 @@ type Site struct {
 // storage is an entry of storage.cfg.
 type storage struct {
 	kind                 string
+	base                 string // the storage whose volume it is built on, or ""
 	isShared, isDisabled bool
 	nodes                []string // nil: all
 	content              []string // nil: the default of its kind
@@ -57,7 +58,7 @@ func NewSite(v *view.View, inventory Inventory) *Site {
 	s.storages["local"] = storage{kind: "dir"} // it exists even without an entry
 	for _, e := range pveconf.ParseEntries(p.Files["storage.cfg"]) {
 		s.storages[e.ID] = storage{
-			kind: e.Kind, isShared: pveconf.IsTrue(e.Text("shared")) || inventory.isSharedKind(e.Kind),
+			kind: e.Kind, base: e.BaseStorage(), isShared: pveconf.IsTrue(e.Text("shared")) || inventory.isSharedKind(e.Kind),
 			isDisabled: pveconf.IsTrue(e.Text("disable")), nodes: pveconf.SplitList(e.Text("nodes")), content: pveconf.SplitList(e.Text("content")),
 		}
 	}
@@ -148,8 +149,10 @@ func (s *Site) whatTiesVolume(g Running, v pveconf.Volume) string {
 // WhatIsMissing returns why a node cannot run a guest at all, or "".
 func (s *Site) WhatIsMissing(c Config, name string) string {
 	for _, v := range c.Volumes {
-		if st := s.storages[v.Storage]; st.isDisabled || len(st.nodes) > 0 && !slices.Contains(st.nodes, name) {
-			return fmt.Sprintf("storage %s is not available on %s", v.Storage, name)
+		for _, id := range []string{v.Storage, s.storages[v.Storage].base} {
+			if st := s.storages[id]; st.isDisabled || len(st.nodes) > 0 && !slices.Contains(st.nodes, name) {
+				return fmt.Sprintf("storage %s is not available on %s", id, name)
+			}
 		}
 	}
 	for _, d := range c.Devices {
@@ -192,6 +195,8 @@ func (s *Site) whatHinders(g Running, from *Host, name string, isHA bool) string
 		return noLogin
 	case forbidden != "":
 		return forbidden
+	case g.hasUID && to.dropsUIDs && !from.dropsUIDs:
+		return fmt.Sprintf("the guest has a uid, which requires Proxmox VE %s or later on %s", firstVersionWithUIDs, name)
 	case g.IsContainer():
 	case to.QEMU.isBefore(g.Machine):
 		return fmt.Sprintf("%s has QEMU %s, but the guest requires %s", name, to.QEMU, g.Machine)

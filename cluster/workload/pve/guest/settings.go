@@ -48,7 +48,7 @@ type schema struct {
 }
 
 var keysOfAllGuests = harmless{
-	isNotAtStart: "description meta onboot parent protection snaptime startup tags template",
+	isNotAtStart: "description onboot parent protection snaptime startup tags template",
 	isInsideOnly: "nameserver ostype searchdomain",
 	isLimit:      "cpulimit cpuunits",
 }
@@ -68,7 +68,7 @@ var falseValue = regexp.MustCompile(`(?i)^(0|no|off|false)$`)
 
 var vmSchema = schema{
 	keys: newSettings(`affinity amd-sev arch cdrom cicustom cores cpu efidiskN freeze hostpci hostpciN hostusb ideN intel-tdx ivshmem kvm lock
-		machine memory name netN parallelN rngN sataN scsiN serialN smp sockets tpmstateN unusedN usbN vga virtioN virtiofsN vmstate`,
+		machine memory meta name netN parallelN rngN sataN scsiN serialN smp sockets tpmstateN unusedN usbN vga virtioN virtiofsN vmstate`,
 		keysOfAllGuests, harmless{
 			isEmulated: `acpi agent audioN bios boot bootdisk hotplug keyboard localtime numa numaN reboot scsihw smbiosN spice_enhancements
 				startdate tablet tdf vcpus vmgenid watchdog`,
@@ -110,7 +110,7 @@ var mountOptions = newSettings("replicate shared volume", harmless{
 })
 
 var containerSchema = schema{
-	keys: newSettings("devN hostname lock memory mpN netN rootfs unusedN lxc.apparmor.profile lxc.mount.entry", keysOfAllGuests, harmless{
+	keys: newSettings("devN hostname lock memory meta mpN netN rootfs unusedN lxc.apparmor.profile lxc.mount.entry", keysOfAllGuests, harmless{
 		isInsideOnly: `arch cmode console entrypoint env features timezone tty unprivileged lxc.arch lxc.autodev lxc.devtty.dir lxc.environment*
 			lxc.init.* lxc.kmsg lxc.mount.auto lxc.signal.* lxc.sysctl.* lxc.uts.name`,
 		isLimit:      "cores swap lxc.prlimit.* lxc.pty.max lxc.tty.max lxc.cgroup2.memory.* lxc.cgroup2.pids.max",

@@ -20,7 +20,7 @@ var unreadOnPurpose = map[string]string{
 }
 
 // judgedAsAWhole has the modelled keys that have options, but no table of them here.
-var judgedAsAWhole = strings.Fields("amd-sev intel-tdx ivshmem virtiofsN cicustom crs ha")
+var judgedAsAWhole = strings.Fields("amd-sev intel-tdx ivshmem virtiofsN cicustom meta crs ha")
 
 // TestNodePVEUnreadSettings compares the sample with the real programs.
 func TestEverySettingOfProxmoxVEIsDecided(t *testing.T) {
