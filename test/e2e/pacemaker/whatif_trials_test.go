@@ -138,6 +138,8 @@ func (s trialSite) drillAndBoot(fenced string, args ...string) site.Result {
 func TestNodeDrill(t *testing.T) {
 	s := newTrialSite(t, trialCluster{nodes: 3, links: 2, pacemaker: true, fence: fenceAll})
 	s.mend()
+	since := time.Now().Format(time.RFC3339) // the token can be late while the nodes are starting
+
 	// Its unit starts before its journal is closed, so this one may leave an open operation.
 	signalDrill(s.Site, syscall.SIGKILL, site.ListDrill, "link", "1", "--for", "8s")
 	t.Log(s.Must(cli.ExitOK, "op", "resume"))
@@ -156,8 +158,8 @@ func TestNodeDrill(t *testing.T) {
 	manual.Check(t, "docs/maintenance.md", "clusterctl drill node n3 --report failover.html", r.Out)
 	s.Mentions(site.Result{Out: site.ReadFile(t, page)}, "as forecast", "app: n3 -&gt; n")
 
-	events := s.Must(cli.ExitOK, "events", "-o", "json")
-	t.Log(s.Must(cli.ExitOK, "events").Out)
+	events := s.Must(cli.ExitOK, "events", "--since", since, "-o", "json")
+	t.Log(s.Must(cli.ExitOK, "events", "--since", since).Out)
 	s.Mentions(events, "drill --yes link 1", "node n3 --for 15s")
 	if strings.Count(events.Out, `"cause"`) != strings.Count(events.Out, `"operation"`) {
 		t.Errorf("not all incidents are operations: %v", events)
