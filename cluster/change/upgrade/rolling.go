@@ -135,15 +135,20 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 	plan.Quorum = v.UnchangedQuorum(v.EffectiveConfig())
 	var turns []turn
 	var due []*view.Node
+	var newerPVE []string
 	site, updated := guest.NewSite(v, surveys.inventory()), skippedNodes(forecasts)
 	for i, f := range forecasts {
 		if f.Skipped {
 			continue
 		}
 		t := newTurn(s, v, f, surveys[f.Node])
+		t.request.NewerPVE = slices.Clone(newerPVE)
 		t.request.Stop = site.Place(t.request.Stop, updated)
 		forecasts[i].Stops = t.shutDownGuests()
 		turns, due, updated = append(turns, t), append(due, v.Node(f.Node)), append(updated, f.Node)
+		if slices.ContainsFunc(f.Packages, func(p Package) bool { return p.Name == "pve-manager" }) {
+			newerPVE = append(newerPVE, f.Node)
+		}
 	}
 	if len(turns) == 0 {
 		plan.Notes = ps

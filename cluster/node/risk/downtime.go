@@ -33,6 +33,9 @@ type Stop struct {
 	ShiftsMajority   bool `json:"shifts_majority,omitempty"`   // the other node of a pair has a spare vote meanwhile
 	Options
 
+	// NewerPVE has the nodes on which earlier turns update Proxmox VE itself. It is not stored, because the nodes tell their versions.
+	NewerPVE []string `json:"-"`
+
 	Guests []Guest `json:"guests,omitempty"` // those of Proxmox VE that ran on the nodes when the plan was made
 }
 

@@ -269,13 +269,22 @@ const needsLocalDisks = "the guest has local disks; use --with-local-disks to co
 func (p *placement) fitting(g Running, from string, nodes []string, isHA bool) (fit, reasons []string) {
 	const mostReasons = 3
 	for _, name := range nodes {
-		if reason := p.whatHinders(g, p.hostOf(from), name, isHA); reason == "" {
+		if reason := cmp.Or(p.whatHinders(g, p.hostOf(from), name, isHA), p.whyTooOld(g, from, name)); reason == "" {
 			fit = append(fit, name)
 		} else if len(reasons) < mostReasons {
 			reasons = append(reasons, reason)
 		}
 	}
 	return fit, reasons
+}
+
+// whyTooOld returns why a node's Proxmox VE will still be too old for a guest, or "".
+func (p *placement) whyTooOld(g Running, from, name string) string {
+	staysOld := p.hostOf(name).dropsUIDs && !slices.Contains(p.stop.NewerPVE, name)
+	if !g.hasUID || p.hostOf(from).dropsUIDs || !staysOld {
+		return ""
+	}
+	return fmt.Sprintf("the guest has a uid, which requires Proxmox VE %s or later on %s", firstVersionWithUIDs, name)
 }
 
 func (p *placement) roomiest(nodes []string) string {

@@ -103,6 +103,15 @@ func TestWhatKeepsAGuestOnItsNode(t *testing.T) {
 	}
 }
 
+func TestAGuestWithAUIDMovesToANodeThatAnEarlierTurnUpdates(t *testing.T) {
+	s := siteOf(t, nil, pvetest.Running("vm:1\nmeta: rtime=5,uid=b"), texts{"release": "9.2.4"})
+	stop := migrateN1
+	stop.NewerPVE = []string{"n2"}
+	if got := fates(s.Place(stop, nil).Guests); got != "vm:1 live n2" {
+		t.Error(got)
+	}
+}
+
 func TestAGuestStaysIfItsOwnNodeCannotMigrate(t *testing.T) {
 	s := siteOf(t, nil, pvetest.Running("vm:1\n"), nil, nil)
 	s.offNetwork = []string{"n1"}

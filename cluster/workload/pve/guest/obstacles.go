@@ -195,8 +195,6 @@ func (s *Site) whatHinders(g Running, from *Host, name string, isHA bool) string
 		return noLogin
 	case forbidden != "":
 		return forbidden
-	case g.hasUID && to.dropsUIDs && !from.dropsUIDs:
-		return fmt.Sprintf("the guest has a uid, which requires Proxmox VE %s or later on %s", firstVersionWithUIDs, name)
 	case g.IsContainer():
 	case to.QEMU.isBefore(g.Machine):
 		return fmt.Sprintf("%s has QEMU %s, but the guest requires %s", name, to.QEMU, g.Machine)
