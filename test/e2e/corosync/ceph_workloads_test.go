@@ -153,7 +153,7 @@ func TestNodeWorkloadCephIsAsked(t *testing.T) {
 	s.On("n3", "systemctl -q mask ceph-osd@3")
 	s.Expect(cli.ExitPartial, "reboot n3 --yes --boot-timeout 15s", "is paused")
 	s.WantNoout("osd.3")
-	s.Expect(cli.ExitOK, "stop --all --poweroff --yes", "powering off: n1, n2, n3")
+	s.Expect(cli.ExitOK, "stop --all --poweroff --within 5m --yes", "powering off: n1, n2, n3")
 	for _, n := range s.Nodes() {
 		s.Await(n.Name()+" is off", func() bool { return n.State() == lab.Off })
 	}
