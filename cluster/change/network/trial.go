@@ -51,6 +51,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 				cut := risk.Stop{Purpose: risk.Disconnect, Nodes: []string{c.Node}}
 				around := outofservice.For(v, outofservice.Request{Stop: cut, ID: strconv.Itoa(i + 1), IsTurn: true})
 				stop, start = slices.Concat(around.LateTasks, around.StopHAAgain, around.StopPacemaker), around.StartServices
+				keep.Do.Postcondition = steadyAfterInterruption(v, *try.Do.Postcondition)
 			}
 			if c.movesTo.IsValid() {
 				keep.What = fmt.Sprintf("reconnect to %s at %s and confirm the new network configuration", c.Node, c.movesTo)
@@ -69,6 +70,17 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 		steps = append(steps, outofservice.CompareSteps(v)...)
 	}
 	return steps
+}
+
+// mtuRecoveryTime is how long knet can take to measure the MTU of a link again, with a token timeout of 10 s.
+const mtuRecoveryTime = 30 * time.Second
+
+// steadyAfterInterruption returns post for as long as corosync needs to notice a broken ring. If the interruption spoils a
+// measurement of the MTU, knet sends no data over the link until another one succeeds, but still calls the link connected.
+func steadyAfterInterruption(v *view.View, post node.Postcondition) *node.Postcondition {
+	post.Steady = view.TimeoutsOf(v.Conf, v.Release()).Failover()
+	post.Deadline = mtuRecoveryTime + view.FormTime(len(v.Nodes))
+	return &post
 }
 
 // warnOfPendingFile warns that a rollback leaves the changes waiting. Proxmox VE activates them at boot, without a trial.

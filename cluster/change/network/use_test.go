@@ -9,6 +9,8 @@ import (
 
 	"clusterctl/cluster/change/network"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/operation"
 	"clusterctl/corosyncconf"
@@ -48,6 +50,25 @@ func TestThePlanFollowsANodeToItsNewAddress(t *testing.T) {
 	}
 	if p.Nodes[0].MovesTo.String() != "10.0.8.1" || !p.Steps[0].Do.HasOp(op.KindTryNetworkDetached) || p.Check() != nil {
 		t.Errorf("nodes %v, steps %+v, %v", p.Nodes, p.Steps, p.Check())
+	}
+}
+
+// corosync lists the old members for a while after the ring has broken, and HA must not start in that time.
+func TestTheRingMustOutlastItsTimeoutsAfterTheOnlyLinkWasInterrupted(t *testing.T) {
+	w := clustertest.WithHAGuests(t)
+	p, err := dryrun.ChangeConf(planner.ConfSpec{What: "one link", Edit: clustertest.OneLink}, w.View(t))
+	w.MustRun(t, p, err)
+	s, v := onFirstNode(network.SetInterface, "eno1"), w.View(t)
+	s.MTU = 9000
+	if p, err = network.PlanChange(s, v, clustertest.FirstNetwork(t)); err != nil {
+		t.Fatal(err)
+	}
+
+	failover := view.TimeoutsOf(v.Conf, v.Release()).Failover()
+	steady := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.Postcondition != nil && s.Do.Postcondition.Steady >= failover })
+	start := slices.IndexFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindStartHAService) })
+	if steady < 0 || start < steady {
+		t.Errorf("step %d waits for %s, and step %d starts HA", steady, failover, start)
 	}
 }
 
