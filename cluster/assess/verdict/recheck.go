@@ -110,6 +110,7 @@ func (r *Rechecker) recheckStop(
 		}
 	}
 
+	s.NewerPVE = nil // the earlier turns are over, so the installed versions decide
 	evidence, err := r.gatherDuringRun(ctx, v, p, s, nodes)
 	if err != nil {
 		return err

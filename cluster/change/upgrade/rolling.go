@@ -129,6 +129,11 @@ func newForecast(v *view.View, n *view.Node, reboot string) Forecast {
 	return f
 }
 
+// bringsGuestUIDs reports whether a node accepts guests with a uid after this update.
+func bringsGuestUIDs(p Package) bool {
+	return p.Name == "pve-manager" && p.To != "" && !guest.DropsUIDs(p.To)
+}
+
 // planTurns checks the cluster, and plans a turn for each node that is not skipped. ps are the problems so far.
 func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, surveys Surveys) (*node.Plan, error) {
 	plan := v.NewPlan()
@@ -146,7 +151,7 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		t.request.Stop = site.Place(t.request.Stop, updated)
 		forecasts[i].Stops = t.shutDownGuests()
 		turns, due, updated = append(turns, t), append(due, v.Node(f.Node)), append(updated, f.Node)
-		if slices.ContainsFunc(f.Packages, func(p Package) bool { return p.Name == "pve-manager" }) {
+		if slices.ContainsFunc(f.Packages, bringsGuestUIDs) {
 			newerPVE = append(newerPVE, f.Node)
 		}
 	}

@@ -33,7 +33,7 @@ type Stop struct {
 	ShiftsMajority   bool `json:"shifts_majority,omitempty"`   // the other node of a pair has a spare vote meanwhile
 	Options
 
-	// NewerPVE has the nodes on which earlier turns update Proxmox VE itself. It is not stored, because the nodes tell their versions.
+	// NewerPVE has the nodes that accept guests with a uid after an earlier turn. Only planning needs it, so it is not stored.
 	NewerPVE []string `json:"-"`
 
 	Guests []Guest `json:"guests,omitempty"` // those of Proxmox VE that ran on the nodes when the plan was made

@@ -19,7 +19,7 @@ func (h *Host) readEquipment(sec map[string]node.Section, name string) {
 	h.sharedKinds = strings.Fields(sec["shared-kinds"].Unchecked())                  // without it, a plugin's storage counts as local
 	h.storageReports = parseStorageReports(sec["storage"].Unchecked(), name)         // pvestatd may not have reported yet
 	h.now, _ = strconv.ParseInt(strings.TrimSpace(sec["clock"].Unchecked()), 10, 40) // without it, any report counts as recent
-	h.dropsUIDs = dropsUIDs(sec["release"].Unchecked())                              // Proxmox VE also trusts a node whose version it does not know
+	h.dropsUIDs = DropsUIDs(sec["release"].Unchecked())                              // Proxmox VE also trusts a node whose version it does not know
 	h.mtus = map[string]int{}
 	for line := range strings.Lines(sec["mtus"].Unchecked()) { // grep fails if a guest's NIC has just gone
 		file, mtu, _ := strings.Cut(line, ":")
@@ -30,8 +30,8 @@ func (h *Host) readEquipment(sec map[string]node.Section, name string) {
 // firstVersionWithUIDs gives each guest a uid in its key meta, and refuses to migrate it to an older node (GuestIdentity.pm).
 var firstVersionWithUIDs = node.Version{Major: 9, Minor: 2, Patch: 33}
 
-// dropsUIDs reports whether a version of Proxmox VE is known to be older than firstVersionWithUIDs.
-func dropsUIDs(version string) bool {
+// DropsUIDs reports whether a version of Proxmox VE is known to be older than firstVersionWithUIDs.
+func DropsUIDs(version string) bool {
 	var v node.Version
 	_, err := fmt.Sscanf(version, "%d.%d.%d", &v.Major, &v.Minor, &v.Patch)
 	return err == nil && v.Compare(firstVersionWithUIDs) < 0
