@@ -27,7 +27,7 @@ func TestOnlyWhatClusterctlDidIsTakenBack(t *testing.T) {
 			"read_nodes; read_guest vm:101; write_receipt vm:101 2 due 1; "
 		bothBack = "send n2 migrate 'vm:100=n1 vm:101=n1 back' 2>/dev/null; cat tried; exit"
 	)
-	write := func(config string) string { return "printf '" + config + "' >/etc/pve/local/qemu-server/100.conf; " }
+	write := func(config string) string { return "printf '" + config + "' >/etc/pve/nodes/*/qemu-server/100.conf; " }
 	for name, c := range map[string]struct{ events, want string }{
 		"it gets a uid on its target": {write(`name: a\n`) + away + write(`meta: rtime=5,uid=b\nname: a\n`) + back, "running on n1"},
 		"it gets a uid beside its creation time": {
