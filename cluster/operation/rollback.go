@@ -362,6 +362,12 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 		}
 
 		post := rb.remainingPostcondition(*act.Postcondition, seen)
+		if post.Steady > 0 {
+			// An earlier step may be what keeps the ring broken, so the rollback continues. Its verification reports a lasting split.
+			_ = rb.run.awaitSteady(ctx, post)
+			return nil
+		}
+
 		err := rb.run.await(ctx, post, rb.run.watchedDuring(act)...)
 		if err != nil && post.Quorate && rb.run.IsReopened() && rb.lacksOnlyQuorum(ctx, post) {
 			// Quorum may return only with a later act. Each act has its own guards, and the verification reports a lasting loss.
@@ -446,6 +452,9 @@ func rollbackLimit(steps []node.Step, extraWait time.Duration) time.Duration {
 			}
 			if op.Means(op.JoinsFirst|op.RestartsUnit, act.Ops...) { // the node must join first
 				limit += stepTimeout
+			}
+			if post := act.Postcondition; post != nil && post.Steady > 0 {
+				limit += post.Steady + post.Deadline
 			}
 			if len(act.Carry) > 0 { // corosync may have to be restarted
 				limit += restartTimeout

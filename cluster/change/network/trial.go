@@ -51,7 +51,8 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 				cut := risk.Stop{Purpose: risk.Disconnect, Nodes: []string{c.Node}}
 				around := outofservice.For(v, outofservice.Request{Stop: cut, ID: strconv.Itoa(i + 1), IsTurn: true})
 				stop, start = slices.Concat(around.LateTasks, around.StopHAAgain, around.StopPacemaker), around.StartServices
-				keep.Do.Postcondition = steadyAfterInterruption(v, *try.Do.Postcondition)
+				steady := steadyAfterInterruption(v, *try.Do.Postcondition)
+				keep.Do.Postcondition, try.Undo[0].Postcondition = steady, steady
 			}
 			if c.movesTo.IsValid() {
 				keep.What = fmt.Sprintf("reconnect to %s at %s and confirm the new network configuration", c.Node, c.movesTo)

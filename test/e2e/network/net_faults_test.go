@@ -245,3 +245,37 @@ func awaitTrial(s *site.Site, state string) {
 	s.T.Helper()
 	s.AwaitOn("grep -qs ^" + state + " /var/lib/clusterctl/op/*/trial")
 }
+
+// stallRing is a hook that drops all of corosync's packets but knet's pings, so that the link still seems to be connected.
+const stallRing = `#!/bin/sh
+[ -e /run/stall ] || exit 0
+rm /run/stall
+nft 'table inet stall { chain input { type filter hook input priority 0; udp dport 5405 udp length > 100 drop; }; }'
+`
+
+// corosync lists the old members until the token and consensus timeouts have passed.
+//
+//suite:containers 90s
+func TestNodeNetworkOutlastsAStalledRing(t *testing.T) {
+	t.Parallel()
+	s := newNetSite(t)
+	s.Must(cli.ExitOK, "link", "remove", "1", "--yes")
+	s.Must(cli.ExitOK, "conf", "set", "totem.token", "5000", "--yes")
+	s.Try(s.Node("n1").WriteFile("/etc/network/if-up.d/stall", []byte(stallRing), 0o755))
+
+	waitsForTheRing := func(args ...string) {
+		s.On("n1", "touch /run/stall")
+		run := s.Background(args...)
+		s.AwaitOn(`corosync-quorumtool -s | grep -q "^Quorate: *No"`)
+		s.On("n1", "ls /var/lib/clusterctl/op/*/log && nft delete table inet stall") // the operation is still open
+		if err := run.Cmd.Wait(); err != nil {
+			t.Fatalf("%v: %v\n%s", args, err, &run.Errs)
+		}
+		s.Must(cli.ExitOK, "status")
+	}
+
+	change := []string{"net", "add", "vmbr0", "--take", "link0", "--node", "n1", "--yes"}
+	s.KillAt("n1", "do keep-1", change...)
+	waitsForTheRing("op", "undo", "--yes")
+	waitsForTheRing(change...)
+}
