@@ -31,6 +31,8 @@ type rollback struct {
 	grace time.Duration // how long to wait for a node that does not answer
 
 	joinDeadline time.Time // until then, a node that the operation has started may still join others
+
+	isRingBroken bool // the last wait for a steady ring has timed out, so the next one is short
 }
 
 // rollbackState is what a rollback knows apart from the nodes' answers. Its methods decide from that
@@ -354,6 +356,10 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 	if act.Postcondition == nil {
 		return nil
 	}
+	if act.Postcondition.Steady > 0 {
+		rb.awaitSteadyRing(ctx, *act.Postcondition)
+		return nil
+	}
 
 	for {
 		seen := rb.takeSnapshot(ctx)
@@ -362,12 +368,6 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 		}
 
 		post := rb.remainingPostcondition(*act.Postcondition, seen)
-		if post.Steady > 0 {
-			// An earlier step may be what keeps the ring broken, so the rollback continues. Its verification reports a lasting split.
-			_ = rb.run.awaitSteady(ctx, post)
-			return nil
-		}
-
 		err := rb.run.await(ctx, post, rb.run.watchedDuring(act)...)
 		if err != nil && post.Quorate && rb.run.IsReopened() && rb.lacksOnlyQuorum(ctx, post) {
 			// Quorum may return only with a later act. Each act has its own guards, and the verification reports a lasting loss.
@@ -375,9 +375,29 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 			return nil
 		}
 
-		hasLostMember := len(node.LostNodes(err)) > 0 || len(node.StoppedNodes(err)) > 0
-		if !hasLostMember || ctx.Err() != nil {
+		if !hasLostMember(err) || ctx.Err() != nil {
 			return err
+		}
+	}
+}
+
+func hasLostMember(err error) bool {
+	return len(node.LostNodes(err)) > 0 || len(node.StoppedNodes(err)) > 0
+}
+
+// awaitSteadyRing gives the membership time to settle. A failure does not stop the rollback, because a step that is
+// still to be undone may be its cause. The verification reports a split that lasts.
+func (rb *rollback) awaitSteadyRing(ctx context.Context, whole node.Postcondition) {
+	whole.Device = false // like a link, it may have caused the rollback
+	if rb.isRingBroken {
+		whole.Deadline = time.Second
+	}
+
+	for range maxLosses {
+		err := rb.run.awaitSteady(ctx, rb.remainingPostcondition(whole, rb.takeSnapshot(ctx)))
+		if !hasLostMember(err) {
+			rb.isRingBroken = err != nil
+			return
 		}
 	}
 }

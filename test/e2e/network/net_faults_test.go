@@ -255,12 +255,12 @@ nft 'table inet stall { chain input { type filter hook input priority 0; udp dpo
 
 // corosync lists the old members until the token and consensus timeouts have passed.
 //
-//suite:containers 90s
+//suite:containers 150s
 func TestNodeNetworkOutlastsAStalledRing(t *testing.T) {
 	t.Parallel()
 	s := newNetSite(t)
 	s.Must(cli.ExitOK, "link", "remove", "1", "--yes")
-	s.Must(cli.ExitOK, "conf", "set", "totem.token", "5000", "--yes")
+	s.Must(cli.ExitOK, "conf", "set", "totem.token", "10000", "--yes")
 	s.Try(s.Node("n1").WriteFile("/etc/network/if-up.d/stall", []byte(stallRing), 0o755))
 
 	waitsForTheRing := func(args ...string) {
