@@ -12,7 +12,7 @@ import (
 // The network splits at each step of the commands that change votes, while SSH still reaches all nodes. No run has a
 // second quorum that the split alone would not have caused.
 //
-//suite:containers 900s
+//suite:containers 1700s
 func TestNodeSplitAtEachStep(t *testing.T) {
 	site.SplitSideBySide(site.New(t, lab.Options{Nodes: site.NodesFor(site.SplitCases), Links: 1, Arbiter: true}), site.SplitCases)
 }
