@@ -104,7 +104,7 @@ func TestBackupDoesNotTakeUnknownQuorumForLost(t *testing.T) {
 	}}}
 
 	_, warnings, err := c.Backup(t.Context(), fromN1)
-	if err != nil || !warnings.HasCode(problem.CodeNoAnswer, "") || warnings.HasCode(problem.CodeNotQuorate, "") {
+	if err != nil || !warnings.HasCode(problem.CodeNoAnswer, "") || !warnings.HasCode(problem.CodeNoAnswer, "n1") || warnings.HasCode(problem.CodeNotQuorate, "") {
 		t.Errorf("%v; warnings: %v", err, warnings)
 	}
 }

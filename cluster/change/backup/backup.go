@@ -112,7 +112,12 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	switch v.QuorumState() {
 	case view.OneQuorum, view.SplitBrain: // Client.Backup has warned of a split brain
 	case view.UnknownQuorum:
-		ps.AddUndone(problem.CodeNoAnswer, "", howto.Step("To find out why, run", howto.Tool("status")),
+		for _, s := range sources {
+			if cause := s.Facts.NoAnswer(); cause != nil {
+				ps.Report(true, *cause)
+			}
+		}
+		ps.AddUndone(problem.CodeNoAnswer, "", howto.Step("For details, run", howto.Tool("status")),
 			"cannot determine whether the cluster is quorate, so the backup may not include the latest changes")
 	case view.NoQuorum:
 		ps.AddUndone(problem.CodeNotQuorate, "", howto.None, "the cluster is not quorate, so the backup may not include the latest changes")
