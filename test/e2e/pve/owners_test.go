@@ -52,15 +52,13 @@ func TestNodePVEUndrainTakesBackOnlyWhatDrainDid(t *testing.T) {
 		s.Mentions(s.run(cli.ExitOK, "park", "n1", "--dry-run"), "unavailable while it is down: vm:106", "--stopped")
 		s.Mentions(s.run(cli.ExitOK, "delnode", "n1", "--dry-run"),
 			"no longer be able to start, stop or migrate the guests left on this node: vm:100, vm:101", "drain n1 --stopped")
-		for _, args := range [][]string{{"delnode", "n1"}, {"drain", "n1", "--shutdown", "103"}} {
-			u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
-			if screen, err := u.Run(s.T, s.CtlCommand(s.T.Context(), args...)); err == nil || len(u.Asked) != 1 {
-				s.T.Fatalf("%v does not ask: %v\n%s", args, err, screen)
-			}
+		u := termtest.User{Answers: [][2]string{{"[y/N] ", "n"}}}
+		if screen, err := u.Run(s.T, s.CtlCommand(s.T.Context(), "delnode", "n1")); err == nil || len(u.Asked) != 1 {
+			s.T.Fatalf("delnode does not ask: %v\n%s", err, screen)
 		}
 	})
 	s.part("drain with --to, --shutdown and --stopped", func(s guestSite) {
-		s.run(cli.ExitOK, "-y", "drain", "n1", "--to", "n2", "--shutdown", "103", "--shutdown", "tag:db", "--stopped", "--parallel", "2")
+		s.run(cli.ExitOK, "drain", "n1", "--to", "n2", "--shutdown", "103", "--shutdown", "tag:db", "--stopped", "--parallel", "2")
 		s.hasVMs(map[int]string{100: "n2 running", 101: "n2 running", 102: "n2 running", 103: "n1 stopped", 104: "n1 stopped", 106: "n2 stopped"})
 		s.awaitStarts("n2", 2)
 	})
