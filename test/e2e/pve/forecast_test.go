@@ -81,7 +81,7 @@ qemu-img create -q -f qcow2 /var/lib/vz/images/100/vm-100-disk-1.qcow2 1M; cp `+
 		s.On("n1", `printf '#!/bin/sh\n[ "$2" != pre-start ]\n' >/root/hook
 install -D /root/hook /mnt/shared/snippets/hook; sed -i 's/content images,rootdir$/&,snippets/' /etc/pve/storage.cfg
 echo hookscript: shared:snippets/hook >>`+file)
-		s.Mentions(s.run(cli.ExitPartial, "drain", "n1"),
+		s.Mentions(s.run(cli.ExitPartial, "drain", "n1", "--accept", "unread-setting:hookscript"),
 			"failed to migrate vm:100 to n2", "hookscript error for 100 on pre-start", "op resume")
 		s.On("n1", "cat /root/100.conf >"+file)
 		s.run(cli.ExitOK, "--yes", "op", "undo")
