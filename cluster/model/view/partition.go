@@ -49,6 +49,16 @@ func Partitions(v *View) []*Partition {
 	return parts
 }
 
+// HasOverlappingPartitions reports whether a node is listed in two memberships. Usually the membership has changed while
+// the nodes were read.
+func (v *View) HasOverlappingPartitions() bool {
+	var ids []node.ID
+	for _, p := range Partitions(v) {
+		ids = append(ids, p.IDs...)
+	}
+	return len(lists.SortedSet(ids)) < len(ids)
+}
+
 // QuorumStatus returns what corosync-quorumtool reports in the partition. Members that have joined with different expected
 // votes can disagree. A member with quorum then speaks for all, because it acts for the cluster.
 func (p *Partition) QuorumStatus() quorum.Status {
