@@ -12,7 +12,7 @@ import (
 // Limits for the declared durations of node tests.
 const (
 	CILimit      = 28 * time.Minute // the set "ci"
-	NightlyLimit = 25 * time.Minute // one share of the set "nightly"
+	NightlyLimit = 30 * time.Minute // one share of the set "nightly"
 )
 
 // The Debian releases of the nodes.
