@@ -66,6 +66,10 @@ func (r *run) rollBack(ctx context.Context, last int, earlier earlierRollback) e
 
 	steps := stepsToUndo(rb.plan, last)
 	for i, step := range steps {
+		if !slices.ContainsFunc(steps[i+1:], undoAwaitsSteadyRing) {
+			rb.isRingBroken = false // this undo is the last one that can mend the ring, so it gets the full wait
+		}
+
 		ended := r.ReportStep(wordedAsUndo(plan, step, rb.describeLeftOut(step)), isLastOfPhase(steps, i))
 		err := rb.undoStep(ctx, step)
 		ended(err)
@@ -383,6 +387,10 @@ func (rb *rollback) awaitEffect(ctx context.Context, act node.Act) error {
 
 func hasLostMember(err error) bool {
 	return len(node.LostNodes(err)) > 0 || len(node.StoppedNodes(err)) > 0
+}
+
+func undoAwaitsSteadyRing(step node.Step) bool {
+	return slices.ContainsFunc(step.Undo, func(act node.Act) bool { return act.Postcondition != nil && act.Postcondition.Steady > 0 })
 }
 
 // awaitSteadyRing gives the membership time to settle. A failure does not stop the rollback, because a step that is
