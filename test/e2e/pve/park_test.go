@@ -26,7 +26,7 @@ func TestNodePVEPark(t *testing.T) {
 	})
 
 	s.step("its guests move away", func(s pveSite) {
-		r := s.Must(cli.ExitOK, "park", "n3", "--yes", "--accept", "guests:vm:102")
+		r := s.Must(cli.ExitOK, "park", "n3", "--yes", "--accept", "guests:vm:102", "--accept", "two-node")
 		s.Mentions(r, "vm:102 cannot be migrated and will be shut down")
 		for _, vm := range movable {
 			home := s.On("n1", fmt.Sprintf("ls /etc/pve/nodes/n[12]/qemu-server/%d.conf | cut -d / -f 5", vm.id))
