@@ -134,6 +134,10 @@ func (s pveSite) followAll(todo []advice, way direction) {
 	s.T.Helper()
 	for _, a := range todo {
 		refusals := s.runAdvice(a)
+		if harm := s.ruleOutRunningCorosync(refusals); harm != "" {
+			refusals = s.runAdvice(advice{a.node, a.line + " --accept " + string(harm)})
+		}
+
 		for _, p := range refusals {
 			for _, next := range choose(adviceIn(p.Remedy.String(), a.node, p.Node), way) {
 				s.runAdvice(next)
@@ -143,6 +147,20 @@ func (s pveSite) followAll(todo []advice, way direction) {
 			return
 		}
 	}
+}
+
+// ruleOutRunningCorosync returns a harm that rests on corosync running on a machine that is up, if it is in fact stopped.
+// An admin checks that on the console when clusterctl cannot log in.
+func (s pveSite) ruleOutRunningCorosync(refusals problem.Problems) problem.Harm {
+	for _, p := range refusals {
+		_, name, _ := strings.Cut(string(p.Harm), ":")
+		isAboutCorosync := p.Code == problem.CodeSecondQuorum || p.Code == problem.CodeOnline
+		isUp := isAboutCorosync && slices.Contains(s.Names(), name) && s.Node(name).State() != lab.Off
+		if isUp && s.On(name, "pgrep -x corosync || true") == "" {
+			return p.Harm
+		}
+	}
+	return ""
 }
 
 // runAdvice runs a command as an admin who answers yes, and returns the errors that clusterctl has printed.
