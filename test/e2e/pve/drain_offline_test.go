@@ -256,7 +256,7 @@ func TestNodePVERecoveryIsKilledAfterEachStep(t *testing.T) {
 		disklessVM(103), "ha-manager add vm:103", "ha-manager rules add node-affinity near --resources vm:103 --nodes n3:2,n1:1",
 	}, "\n"))
 	s.awaitHA("vm:103", "n3", "started")
-	s.On("n2", "cp /etc/pve/replication.cfg /root")
+	s.On("n2", "cp -p /etc/pve/replication.cfg /tank/*@* /root") // a recovery deletes the job and its snapshots
 	s.powerFail("n3")
 	s.awaitN3Offline()
 
@@ -269,6 +269,7 @@ func TestNodePVERecoveryIsKilledAfterEachStep(t *testing.T) {
 for id in 100 102; do test ! -e /run/qemu-server/$id.pid || qm stop $id; done
 find /etc/pve/nodes/n2/qemu-server -name '10[012].conf' -exec mv -t /etc/pve/nodes/n3/qemu-server {} +
 cp /root/replication.cfg /etc/pve/replication.cfg
+cp -p /root/*@* /tank
 rm -f /etc/pve/priv/clusterctl/*`)
 	}
 
@@ -280,6 +281,7 @@ rm -f /etc/pve/priv/clusterctl/*`)
 		}
 		for _, step := range steps {
 			if step == "ha" {
+				s.awaitLongSilence("n3")
 				s.awaitHA("vm:103", "n1", "started") // that takes longer than killAfterOn waits
 			}
 			s.killAfterOn(survivors, step, command...)
@@ -293,9 +295,12 @@ rm -f /etc/pve/priv/clusterctl/*`)
 		s.step("undo after "+step, func(s pveSite) {
 			s.killAfterOn(survivors, step, drain...)
 			s.T.Log(s.Ctl("--yes", "op", "undo"))
-			if step == "run" { // a guest that has started stays where it is
+			switch step {
+			case "run": // a guest that has started stays where it is
 				s.hasGuests(survivors, moved, 100, 102, 103)
-			} else {
+			case "detach": // this step follows the commit point
+				s.hasGuests(survivors, moved, 103)
+			default:
 				s.hasGuests(survivors, atHome, 103)
 				s.On("n2", "diff /root/replication.cfg /etc/pve/replication.cfg")
 			}

@@ -26,6 +26,15 @@ func (s pveSite) awaitHA(id, node, state string) {
 	})
 }
 
+// awaitLongSilence waits until HA has heard nothing from a failed node for 100 s. If that node was the master, the recovery
+// of its guests takes longer than one Await allows.
+func (s pveSite) awaitLongSilence(node string) {
+	s.T.Helper()
+	s.Await(node+" has been silent for 100 s", func() bool {
+		return s.On("n2", "find /etc/pve/nodes/"+node+"/lrm_status ! -newermt '100 seconds ago'") != ""
+	})
+}
+
 //suite:pve 300s
 func TestNodePVEHARules(t *testing.T) {
 	s := newGuestSite(t, map[int]string{100: "n1", 101: "n1", 103: "n2"})
@@ -69,11 +78,8 @@ printf '\nresource-affinity: lone\n\taffinity negative\n\tresources vm:101\n' >>
 		s.Mentions(s.run(cli.ExitFailed, "drain", "n1"), rules)
 		s.Mentions(s.Ctl("doctor"), "HA ignores HA rule lone")
 
-		// If n1 is the master, the recovery takes longer than one await allows.
 		s.Try(errors.Join(s.Node("n1").CutAll(t.Context()), s.Node("n1").Kill(t.Context())))
-		s.Await("n1 has been silent for 100 s", func() bool {
-			return s.On("n2", "find /etc/pve/nodes/n1/lrm_status ! -newermt '100 seconds ago'") != ""
-		})
+		s.awaitLongSilence("n1")
 		s.awaitHA("vm:101", "n3", "started")
 		s.awaitHA("vm:100", "n1", "recovery")
 	})
