@@ -73,7 +73,7 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s pl
 	t := &Task{}
 	start := time.Now()
 	nodes, err := c.readInto(t, func() (*view.View, map[string]node.Node, error) {
-		return c.Connector.ReadClusterWithin(ctx, seeds, upgrade.ConnectLimit(s.Within))
+		return c.Connector.ReadClusterOnce(ctx, seeds, upgrade.ConnectLimit(s.Within))
 	})
 	if err != nil {
 		return t, err

@@ -26,20 +26,24 @@ import (
 //
 // ReadCluster fails only if no seed answers, or if none of them is in a cluster.
 func (c *Connector) ReadCluster(ctx context.Context, seeds []node.PlanNode) (*view.View, map[string]node.Node, error) {
-	v, nodes, err := c.ReadClusterWithin(ctx, seeds, 0)
+	return c.ReadClusterWithin(ctx, seeds, 0)
+}
+
+// ReadClusterWithin is ReadCluster, but a node that has not answered after limit counts as not reached; 0 is no limit. The seeds are
+// asked first, and the other nodes in up to two more rounds. Each round has that time, also for a node that the cluster has dropped.
+func (c *Connector) ReadClusterWithin(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
+	v, nodes, err := c.ReadClusterOnce(ctx, seeds, limit)
 	if err != nil || !v.HasOverlappingPartitions() {
 		return v, nodes, err
 	}
 
 	// A node that joins or leaves during the read makes its peers look like separate partitions.
 	CloseAll(nodes)
-	return c.ReadClusterWithin(ctx, seeds, 0)
+	return c.ReadClusterOnce(ctx, seeds, limit)
 }
 
-// ReadClusterWithin is ReadCluster, but a node that has not answered after limit counts as not reached; 0 is no limit. The seeds are
-// asked first, and the other nodes in up to two more rounds. Each round has that time, also for a node that the cluster has dropped.
-// No node is read twice, even if the membership changes meanwhile.
-func (c *Connector) ReadClusterWithin(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
+// ReadClusterOnce is ReadClusterWithin for callers with a deadline. It reads no node twice, even if the membership changes meanwhile.
+func (c *Connector) ReadClusterOnce(ctx context.Context, seeds []node.PlanNode, limit time.Duration) (*view.View, map[string]node.Node, error) {
 	r := &nodeReader{Connector: c, limit: limit}
 	r.askAll(ctx, seeds, nil)
 	for i := range r.found {

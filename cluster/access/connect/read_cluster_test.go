@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"clusterctl/cluster/access/connect"
 	"clusterctl/cluster/assess/status"
@@ -80,16 +81,19 @@ func TestAJoinDuringTheReadIsNoPartition(t *testing.T) {
 	w.Settle()
 	seeds := []node.PlanNode{{Name: "n1", Addresses: []string{"n1"}}}
 
-	for _, isBrief := range []bool{false, true} {
+	for _, tt := range []struct {
+		isBrief bool
+		limit   time.Duration
+	}{{}, {isBrief: true}, {limit: time.Minute}} {
 		c := withOutdatedAnswer(w, "n1", before)
-		c.Brief = isBrief
-		v, nodes, err := c.ReadCluster(t.Context(), seeds)
+		c.Brief = tt.isBrief
+		v, nodes, err := c.ReadClusterWithin(t.Context(), seeds, tt.limit)
 		if err != nil {
 			t.Fatal(err)
 		}
 		connect.CloseAll(nodes)
 		if count := len(view.Partitions(v)); count != 1 {
-			t.Errorf("ReadCluster shows %d partitions (brief: %t)", count, isBrief)
+			t.Errorf("the read shows %d partitions with %+v", count, tt)
 		}
 	}
 
