@@ -153,7 +153,11 @@ func (s *failoverSite) pacemakerStatus() string {
 func (s *failoverSite) setUp() {
 	s.T.Log("source:", s.c.source)
 	s.Each(func(n *lab.Node) error { return s.run(n, "fresh_machine\n"+s.c.prepare) })
-	s.Must(cli.ExitOK, append([]string{"create", "prod", "--token", "2000", "--link", s.Net(0).String()}, s.members...)...)
+	create := append([]string{"create", "prod", "--token", "2000", "--link", s.Net(0).String()}, s.members...)
+	if !s.c.threeNodes { // Pacemaker is not running yet, so create cannot see that the pair will have fencing
+		create = append(create, "--two-node", "yes")
+	}
+	s.Must(cli.ExitOK, create...)
 	for _, command := range s.c.commands {
 		s.Must(cli.ExitOK, strings.Fields(strings.ReplaceAll(command, "$THIRD", s.third.Name()))...)
 	}
