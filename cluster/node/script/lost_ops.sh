@@ -81,12 +81,12 @@ op_recoverguest() {
 # end_interrupted_replication NODE DATASETS: if the node has failed during a replication, the receiver hangs until TCP gives up,
 # which takes hours. Proxmox VE then rolls the replica back, even under a running guest (ZFSPoolPlugin.pm, volume_import).
 end_interrupted_replication() {
-  local deadline=$((SECONDS + 60)) dataset disks=
+  local deadline=$((SECONDS + 60)) receiver="^zfs recv .* (${2// /|})\$" dataset disks=
   for dataset in $2; do
     disks+=${disks:+|}${dataset##*/}
   done
   while [ -n "$disks" ]; do
-    pgrep -f "/pvesm import [^ ]+[:/]($disks) " >/dev/null
+    pgrep -f "$receiver|/pvesm import (-.* )?[^ ]+[:/]($disks) " >/dev/null # the volume may follow the options
     case $? in
     0) ;;
     1) return 0 ;;
@@ -94,7 +94,7 @@ end_interrupted_replication() {
     esac
     [ "$SECONDS" -lt "$deadline" ] || fail "timed out after 60s waiting for the interrupted replication of $2 to end" || return
     check_not_member "$1" || return
-    pkill -f "^zfs recv .* (${2// /|})\$"
+    pkill -f "$receiver"
     sleep 0.2
   done
 }

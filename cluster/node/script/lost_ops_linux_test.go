@@ -20,8 +20,8 @@ list_answering_addresses() { cat answers 2>/dev/null; }
 pvesr() { echo "$1" >job; }
 timeout() { if [ "$4" = zfs ]; then cat datasets; else command timeout "$@"; fi; }
 zfs() { sed -i "s|^$2\$|$3|" datasets; }
-pgrep() { [ -e importer ] && grep -qsE "$2" importer; }
-pkill() { ! grep -qE "$2" receiver || { rm importer; print_result | head -n 1; }; }
+pgrep() { cat importer receiver 2>/dev/null | grep -E "$2"; }
+pkill() { ! grep -qE "$2" receiver || { rm -f importer receiver; print_result | head -n 1; }; }
 send_op() { (on "$1" && name=$3 phase=do n=1 "op_$2"); }
 `
 
@@ -38,8 +38,12 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 		quietly = "exec 2>/dev/null; "
 		// n3 has failed too, and has newer data of the guest.
 		second    = "echo '5 - tank/vm-100-disk-0' >$RECEIPTS/recovered-3-vm:100; "
-		receiving = "echo 'perl /usr/sbin/pvesm import tank:vm-100-disk-0 zfs -' >importer; echo 'zfs recv -F -- tank/vm-100-disk-0' >receiver; "
-		awaitHA   = quietly + "print_ha_file() { :; }; json_rows() { echo \"$rows\"; }; name=vm:100 describe_ha_recovery; echo $?"
+		receiver  = "echo 'zfs recv -F -- tank/vm-100-disk-0' >receiver; "
+		receiving = receiver + "echo 'perl /usr/sbin/pvesm import tank:vm-100-disk-0 zfs -' >importer; "
+		// The form of pve-storage 9.1.26.
+		optionsFirst = "echo 'perl /usr/sbin/pvesm import -with-snapshots 1 -base __replicate_100-0_7__ -- tank:vm-100-disk-0 zfs -' >importer; "
+		slowEnd      = "pkill() { SECONDS=$((SECONDS + 40)); }; "
+		awaitHA      = quietly + "print_ha_file() { :; }; json_rows() { echo \"$rows\"; }; name=vm:100 describe_ha_recovery; echo $?"
 	)
 	for name, c := range map[string]struct{ events, want string }{
 		"each step can be repeated": {take + take + start + start + located + "cat job", "running on n2\ndisable"},
@@ -50,9 +54,13 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 		"the node has rejoined": {"echo n1 >>online; " + take + revert + result,
 			"n1 has rejoined the cluster, so its guests may be running\nstopped on n1\nenable"},
 		"an interrupted replication ends before the guest moves": {receiving + take + located, "stopped on n1\nstopped on n2"},
-		"no way to look for one":                                 {quietly + "pgrep() { return 127; }; " + take + "echo $?; " + located, "1\nstopped on n1"},
+		"a pvesm with its options first does not end":            {quietly + optionsFirst + slowEnd + take + "echo $?; " + located, "1\nstopped on n1"},
+		"a receiver without pvesm ends too":                      {receiver + take + located, "stopped on n1\nstopped on n2"},
+		"the replication of another guest goes on": {
+			receiving + "sed -i s/disk-0/disk-01/ importer receiver; " + take + located, "stopped on n2"},
+		"no way to look for one": {quietly + "pgrep() { return 127; }; " + take + "echo $?; " + located, "1\nstopped on n1"},
 		"a replication that does not end": {
-			quietly + receiving + "pkill() { SECONDS=$((SECONDS + 40)); }; " + take + "echo $?; " + located, "1\nstopped on n1"},
+			quietly + receiving + slowEnd + take + "echo $?; " + located, "1\nstopped on n1"},
 		"somebody else was faster": {"mv /etc/pve/nodes/n1/qemu-server/* /etc/pve/nodes/n3/qemu-server; " + take + start + result,
 			"vm:100 was skipped: it was moved or destroyed outside this operation\nstopped on n3"},
 		"the node answers":       {"echo '192.0.2.1 (ping)' >answers; send_op n2 nodedown 'n1 192.0.2.1' 2>/dev/null; echo $?", "1"},
@@ -137,6 +145,8 @@ func TestTheJobOfARecoveredGuestWaitsForUndrain(t *testing.T) {
 			take + detach + "cat $jobs_file snapshots", "tank/vm-100-disk-0@mine\ntank/before-recovery-1-vm-100-disk-0@__replicate_100-0_5__"},
 		"another job may need the snapshot": {
 			`printf '\nlocal: 100-1\n\ttarget n3\n' >>$jobs_file; ` + take + "grep local $jobs_file; grep -c . snapshots", "local: 100-1\n3"},
+		"a snapshot that stays is no danger to the data": {
+			"exec 2>warnings; zfs() { return 1; }; " + take + "cat $jobs_file; grep -oE 'snapshots|overwrite' warnings", "snapshots"},
 		"undrain recreates it once": {
 			take + claim + claim + back + "print_result; cat created job; grep -c local $jobs_file",
 			"running on n1\ncreate-local-job 100-0 n1" + options + "\nenable\n1"},

@@ -115,8 +115,8 @@ func checkLinkedClones(s pveSite) {
 // recoverFromRealReplica cuts the power of n1 while it sends newer data of container 400 to n2.
 func recoverFromRealReplica(s pveSite) {
 	const root = "/rpool/data/subvol-400-disk-0"
-	onN2 := func(args ...string) {
-		s.Shows(cli.ExitOK, append(append([]string{"-H", "n2"}, patiently...), args...)...)
+	onN2 := func(code int, args ...string) {
+		s.Shows(code, append(append([]string{"-H", "n2"}, patiently...), args...)...)
 	}
 	hasContainer := func(name, want string) {
 		s.HasOutput(name, "lxc-ls --running | tr ' ' '\\n' | grep -cx 400; true", want)
@@ -131,11 +131,12 @@ func recoverFromRealReplica(s pveSite) {
 	s.Try(s.Node("n1").Kill(s.T.Context()))
 	s.Await("n2 has no quorum", func() bool { return s.On("n2", "stat -c %a /etc/pve/local") == "555\n" })
 
-	onN2("expected", "1")
+	onN2(cli.ExitOK, "expected", "1")
 	s.On("n2", "sed -i /rate/d /etc/pve/replication.cfg && pgrep -f '/pvesm [i]mport'")
-	onN2("drain", "n1", "--offline", "--from-replica")
+	onN2(cli.ExitBad, "drain", "n1", "--offline", "--from-replica") // the other guests have no replica
 	hasContainer("n2", "1")
 	s.HasOutput("n2", "pgrep -cf '/pvesm [i]mport'; true", "0") // it would roll the disk back when its connection times out
+	s.HasOutput("n2", "zfs list -H -o name -t snapshot | grep -c __replicate_400; true", "0")
 	s.On("n2", "test ! -e "+root+"/newer && touch "+root+"/recovered")
 
 	s.Try(s.Node("n1").Boot(s.T.Context()))
@@ -144,7 +145,7 @@ func recoverFromRealReplica(s pveSite) {
 	s.On("n2", "pvesr run") // a round of the scheduler
 	s.On("n1", "test -s "+root+"/newer")
 
-	onN2("undrain", "n1")
+	onN2(cli.ExitOK, "undrain", "n1")
 	hasContainer("n1", "1")
 	hasContainer("n2", "0")
 	s.On("n1", "test -e "+root+"/recovered && test ! -e "+root+"/newer")
