@@ -74,13 +74,14 @@ create_job() { # JOB TARGET FILE
 
   while read -r key value; do
     case $key in
-    schedule | rate) options+=("--$key=$value") ;;
+    target | source | disable | remove_job) ;; # the recovery has outdated these
     comment) # the file has it percent-encoded
       value=${value//\\/%5C}
       printf -v value %b "${value//%/\\x}"
       options+=("--comment=$value")
       ;;
+    *) options+=("--$key=${value:-1}") ;;
     esac
-  done <"$3"
+  done < <(tail -n +2 "$3")
   pvesr create-local-job "$1" "$2" --disable 1 "${options[@]}" >&2 </dev/null
 }

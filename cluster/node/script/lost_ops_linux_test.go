@@ -56,7 +56,7 @@ func TestTheRecoveryOfAGuest(t *testing.T) {
 		"an interrupted replication ends before the guest moves": {receiving + take + located, "stopped on n1\nstopped on n2"},
 		"a pvesm with its options first does not end":            {quietly + optionsFirst + slowEnd + take + "echo $?; " + located, "1\nstopped on n1"},
 		"a receiver without pvesm ends too":                      {receiver + take + located, "stopped on n1\nstopped on n2"},
-		"the replication of another guest goes on": {
+		"the replication of another disk goes on": {
 			receiving + "sed -i s/disk-0/disk-01/ importer receiver; " + take + located, "stopped on n2"},
 		"no way to look for one": {quietly + "pgrep() { return 127; }; " + take + "echo $?; " + located, "1\nstopped on n1"},
 		"a replication that does not end": {
@@ -118,7 +118,7 @@ func checkLostEvents(t *testing.T, events, want string) {
 const jobStandIns = `
 exec 2>/dev/null
 jobs_file=/etc/pve/replication.cfg
-printf '\tschedule */5\n\tcomment a%%3A $(b) \\n\n' >>$jobs_file
+printf '\tschedule */5\n\tskip-freeze-fs 1\n\tcomment a%%3A $(b) \\n\n' >>$jobs_file
 printf 'tank/%s\n' vm-100-disk-0@{__replicate_100-0_7__,mine} before-recovery-1-vm-100-disk-0@__replicate_100-0_5__ >snapshots
 timeout() { if [ "$4" != zfs ]; then command timeout "$@"; elif [ "${!#}" = snapshot ]; then cat snapshots; else cat datasets; fi; }
 zfs() { if [ "$1" = destroy ]; then sed -i "\|^$2\$|d" snapshots; else sed -i "s|^$2\$|$3|" datasets; fi; }
@@ -137,7 +137,7 @@ func TestTheJobOfARecoveredGuestWaitsForUndrain(t *testing.T) {
 		take    = "send_op n2 recoverguest 'vm:100 n1 due 100-0 tank/vm-100-disk-0'; " + detach
 		claim   = "send_op n1 claimrecovered vm:100; "
 		back    = "send n2 migrate 'vm:100=n1 back'; send n1 reviveguests any; send_op n1 forgetrecovered vm:100; "
-		options = ` --disable 1 --schedule=*/5 --comment=a: $(b) \n`
+		options = ` --disable 1 --schedule=*/5 --skip-freeze-fs=1 --comment=a: $(b) \n`
 		byHand  = "on n2; qm migrate 100 n1; "
 	)
 	for name, c := range map[string]struct{ events, want string }{
