@@ -258,17 +258,17 @@ func TestARollbackKeepsWhatARemainingGuestNeeds(t *testing.T) {
 		op.TransferItem{Kind: op.GuestConfig, File: guestPath, ID: "100", Text: "scsi0: nas:100/vm-100-disk-0.raw\n"},
 		op.TransferItem{Kind: op.NewEntry, File: "jobs.cfg", ID: "own", Text: ownJob},
 		op.TransferItem{Kind: op.ChangedList, File: "jobs.cfg", ID: "theirs", Text: "exclude - 100,101"},
-		op.TransferItem{Kind: op.ChangedList, File: "storage.cfg", ID: "nas", Text: "content iso iso,images,rootdir,snippets,backup"},
+		op.TransferItem{Kind: op.ChangedList, File: "storage.cfg", ID: "nas", Text: "content iso iso,images,vm-vol,ct-vol,rootdir,snippets,backup"},
 	) + "op_importguests && mkdir -p nodes/n1/{lxc,qemu-server} && "
 	for _, tt := range []struct{ name, meanwhile, content, jobs, warning string }{
 		{"nothing stays", "echo 'ide2: nas:iso/a.iso' >nodes/n1/qemu-server/200.conf", "iso", theirJob, ""},
 		{
 			"the guest has migrated", "mv " + guestPath + " nodes/n1/qemu-server",
-			"iso,images,backup", "vzdump: theirs\n\texclude 100\n\tall 1\n\n" + ownJob, "backup job own remains",
+			"iso,images,vm-vol,backup", "vzdump: theirs\n\texclude 100\n\tall 1\n\n" + ownJob, "backup job own remains",
 		},
 		{
 			"a new container uses the storage", `printf 'rootfs: nas:200/a.raw\nhookscript: nas:snippets/a\n' >nodes/n1/lxc/200.conf`,
-			"iso,rootdir,snippets", theirJob, "content rootdir",
+			"iso,ct-vol,rootdir,snippets", theirJob, "content rootdir",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

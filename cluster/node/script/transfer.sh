@@ -251,8 +251,8 @@ is_content_in_use() { # STORAGE TYPE
   local volume="^[a-z][a-z0-9]*:(.*[ =])?$storage:"
   case $2 in
   backup) grep -qsE "^\s+storage\s+$storage\s*$" /etc/pve/jobs.cfg ;;
-  images) grep -qsE "$volume([0-9]+/|vm-|base-)|^vmstatestorage: *$storage$" /etc/pve/nodes/*/qemu-server/*.conf ;;
-  rootdir) grep -qsE "$volume([0-9]+/|vm-|base|subvol-)" /etc/pve/nodes/*/lxc/*.conf ;;
+  images | vm-vol | vm-state) grep -qsE "$volume([0-9]+/|vm-|base-)|^vmstatestorage: *$storage$" /etc/pve/nodes/*/qemu-server/*.conf ;;
+  rootdir | ct-vol) grep -qsE "$volume([0-9]+/|vm-|base|subvol-)" /etc/pve/nodes/*/lxc/*.conf ;;
   *) grep -qsE "$volume$2/" /etc/pve/nodes/*/{qemu-server,lxc}/*.conf ;;
   esac
 }

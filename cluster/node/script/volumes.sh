@@ -21,7 +21,7 @@ list_volumes() {
     for my $storage (sort keys %{ $config->{ids} }) {
       next if !PVE::Storage::storage_check_enabled($config, $storage, undef, 1);
       my $content = $config->{ids}{$storage}{content};
-      my %has = (backup => $content->{backup}, disk => $content->{images} || $content->{rootdir});
+      my %has = (backup => $content->{backup}, disk => scalar grep { $content->{$_} } qw(images vm-vol vm-state rootdir ct-vol));
       for my $kind (grep { $has{$_} } sort keys %has) {
         my $volumes = eval {
           PVE::Tools::run_fork_with_timeout(60, sub { [map { list_content($storage, $kind, $_) } @ARGV ? @ARGV : undef] });

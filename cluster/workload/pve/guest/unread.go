@@ -140,7 +140,7 @@ func (d *guestUnknowns) checkStorage(v pveconf.Volume) {
 		return
 	}
 	d.risks = appendNewRisks(d.risks, storageKinds.Unread(v.Storage, st.kind))
-	if len(st.content) > 0 && !slices.Contains(st.content, v.Content) {
+	if len(st.content) > 0 && len(pveconf.ContentTypesFor(st.content, v.Content)) == 0 {
 		d.add(howto.Step("Enable the content type under Datacenter > Storage"),
 			"%s requires content type %s, which is not enabled on storage %s", id, v.Content, v.Storage)
 	}

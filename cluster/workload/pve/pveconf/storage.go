@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/lists"
 )
 
 // IsForNode reports whether a storage's list of nodes, if it has one, includes this one. Proxmox VE ignores that of local.
@@ -111,10 +112,18 @@ func (e Entry) MayBeSamePlace(other Entry) bool {
 	return anywhere(e).IsSamePlace(anywhere(other))
 }
 
+// wholeContent maps each content type that allows only some of a guest's volumes to the one that allows all (pve-storage 9.1.17).
+var wholeContent = map[string]string{"vm-vol": "images", "vm-state": "images", "ct-vol": "rootdir"}
+
+// ContentTypesFor returns those of a storage's content types that allow some or all volumes of the given type.
+func ContentTypesFor(allowed []string, content string) []string {
+	return lists.Filter(allowed, func(c string) bool { return c == content || content != "" && wholeContent[c] == content })
+}
+
 // diskDirectory returns the subdirectory in which a storage keeps the disks of guests, or "" if it takes none.
 func (e Entry) diskDirectory() string {
 	content := SplitList(cmp.Or(e.Text("content"), "images"))
-	if !slices.Contains(content, "images") && !slices.Contains(content, "rootdir") {
+	if len(ContentTypesFor(content, "images")) == 0 && len(ContentTypesFor(content, "rootdir")) == 0 {
 		return ""
 	}
 	for _, override := range SplitList(e.Text("content-dirs")) {

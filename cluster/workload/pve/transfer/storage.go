@@ -54,9 +54,10 @@ func (t *transfer) addStorage(id, content string) {
 	if !exists || len(allowed) == 0 || len(t.storageDifferences(own, theirs)) > 0 {
 		return
 	}
-	if slices.Contains(pveconf.SplitList(own.Text("content")), content) && !slices.Contains(allowed, content) {
-		t.changeList(pveconf.StorageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), content))
-		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", content, id))
+	missing := lists.Without(pveconf.ContentTypesFor(pveconf.SplitList(own.Text("content")), content), allowed)
+	if len(missing) > 0 && !slices.Contains(allowed, content) {
+		t.changeList(pveconf.StorageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), missing...))
+		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", strings.Join(missing, ","), id))
 	}
 }
 

@@ -198,6 +198,11 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			want: map[string]string{"jobs.cfg": "vzdump: j\n\tstorage local\n\tvmid 100\n\tprune-backups keep-all=1\n"},
 		},
 		{
+			name: "content types for only some volumes of a VM", guest: "scsi0: local:100/a.raw\n",
+			own:  pmxcfs.Database{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tcontent vm-vol,vm-state\n"},
+			want: map[string]string{"storage.cfg": "local content iso,vztmpl,backup,import iso,vztmpl,backup,import,vm-vol,vm-state"},
+		},
+		{
 			name: "a storage that the cluster allows no content on", guest: "scsi0: tank:100/a.raw\n",
 			own:     pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images\n"},
 			cluster: pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent none\n"},
@@ -282,6 +287,11 @@ func TestConflictsOfGuestsAreRefused(t *testing.T) {
 		{
 			name: "only one of its names has volume chains", guest: "scsi0: nas:100/a.qcow2\n", want: "snapshot-as-volume-chain",
 			own: pmxcfs.Database{"storage.cfg": strings.Replace(nasStorage, "\n", chains, 1)}, cluster: withDisksOnFiler,
+		},
+		{
+			name: "the other name allows only the disks of VMs", guest: "scsi0: nas:100/a.qcow2\n", want: "snapshot-as-volume-chain",
+			own:     pmxcfs.Database{"storage.cfg": strings.Replace(nasStorage, "\n", chains, 1)},
+			cluster: pmxcfs.Database{"storage.cfg": strings.Replace(filerStorage, "content backup", "content vm-vol", 1)},
 		},
 		{
 			name: "only one of its names has a directory for backups", guest: "scsi0: nas:100/a.raw\n", want: "content-dirs",
