@@ -154,7 +154,7 @@ func (s *failoverSite) setUp() {
 	s.T.Log("source:", s.c.source)
 	s.Each(func(n *lab.Node) error { return s.run(n, "fresh_machine\n"+s.c.prepare) })
 	create := append([]string{"create", "prod", "--token", "2000", "--link", s.Net(0).String()}, s.members...)
-	if !s.c.threeNodes { // Pacemaker is not running yet, so create cannot see that the pair will have fencing
+	if !s.c.threeNodes { // Pacemaker is disabled, so create does not expect the pair to have fencing
 		create = append(create, "--two-node", "yes")
 	}
 	s.Must(cli.ExitOK, create...)
