@@ -40,7 +40,7 @@ list_disks_of_stopped_guests() { # a locked guest may be about to get its disks,
     guest=vm:${BASH_REMATCH[1]}
     [[ $file != */lxc/* ]] || guest=ct:${guest#*:}
     [[ $'\n'$running$'\n' != *$'\n'$guest$'\n'* ]] || continue
-    ! grep -qsE '^lock: *(clone|create|destroyed|import|migrate|rollback)' "$file" || continue
+    ! grep -qsE '^lock: *(clone|create|destroyed|migrate|rollback)' "$file" || continue
     sed -En "/^\[/q; /media=cdrom|-cloudinit/d
       s/^((ide|sata|scsi|virtio|efidisk|tpmstate|mp)[0-9]+|rootfs): *(file=|volume=)?([A-Za-z][^:,]*:[^, ]+).*/$guest \4/p" "$file"
   done
