@@ -196,11 +196,13 @@ func (c *Config) addVolume(key, value string, inSnapshot bool) {
 	}
 	switch {
 	case c.IsContainer():
-		v.Content = "rootdir"
+		v.Content = "ct-vol"
 	case strings.HasPrefix(name, v.Storage+":iso/"):
 		v.Content = "iso"
+	case key == "vmstate":
+		v.Content = "vm-state"
 	default:
-		v.Content = "images"
+		v.Content = "vm-vol"
 	}
 	c.Volumes = append(c.Volumes, v)
 }

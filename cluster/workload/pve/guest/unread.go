@@ -140,9 +140,9 @@ func (d *guestUnknowns) checkStorage(v pveconf.Volume) {
 		return
 	}
 	d.risks = appendNewRisks(d.risks, storageKinds.Unread(v.Storage, st.kind))
-	if len(st.content) > 0 && len(pveconf.ContentTypesFor(st.content, v.Content)) == 0 {
+	if len(st.content) > 0 && !pveconf.AllowsContent(st.content, v.Content) {
 		d.add(howto.Step("Enable the content type under Datacenter > Storage"),
-			"%s requires content type %s, which is not enabled on storage %s", id, v.Content, v.Storage)
+			"%s requires content type %s, which is not enabled on storage %s", id, pveconf.GenericContent(v.Content), v.Storage)
 	}
 	if names := d.targetsWhere(func(h *Host) bool { return h.storageReports.isInactive(v.Storage) }); len(names) > 0 {
 		d.add(howto.Step("On each affected node, check the storage status", howto.OnEach(names, "pvesm status")...),

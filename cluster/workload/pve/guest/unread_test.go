@@ -57,7 +57,7 @@ func TestWhatIsNotKnownAboutAGuest(t *testing.T) {
 		{file: "vm:1\nscsi0: san:a", files: plugin, n2: texts{"shared-kinds": "nfs acme"}, want: "the storage type acme of san"},
 		{file: "vm:1\nide2: nas:iso/a.iso,media=cdrom", files: texts{"storage.cfg": "nfs: nas\n\tcontent images\n"}, want: "content type iso"},
 		{file: "vm:1\nscsi0: nas:a", files: texts{"storage.cfg": "nfs: nas\n\tcontent vm-vol\n"}},
-		{file: "vm:1\nscsi0: nas:a", files: texts{"storage.cfg": "nfs: nas\n\tcontent ct-vol\n"}, want: "content type images"},
+		{file: "vm:1\nscsi0: nas:a", files: texts{"storage.cfg": "nfs: nas\n\tcontent ct-vol,vm-state\n"}, want: "content type images"},
 		{file: "vm:1\nscsi0: nas:a", n2: reports("pve-storage-9.0/n2/nas:990:9:1")},
 		{file: "vm:1\nscsi0: nas:a", n2: reports("pve-storage-9.0/n2/nas:900:9:1"), want: "not active on n2"},
 		{file: "vm:1\nscsi0: nas:a", n2: reports(""), want: "not active on n2"},

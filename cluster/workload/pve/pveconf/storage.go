@@ -112,18 +112,26 @@ func (e Entry) MayBeSamePlace(other Entry) bool {
 	return anywhere(e).IsSamePlace(anywhere(other))
 }
 
-// wholeContent maps each content type that allows only some of a guest's volumes to the one that allows all (pve-storage 9.1.17).
-var wholeContent = map[string]string{"vm-vol": "images", "vm-state": "images", "ct-vol": "rootdir"}
+// GenericContent returns the content type that includes the given one. Only pve-storage 9.1.17 and later know the narrow types.
+func GenericContent(content string) string {
+	switch content {
+	case "vm-vol", "vm-state":
+		return "images"
+	case "ct-vol":
+		return "rootdir"
+	}
+	return content
+}
 
-// ContentTypesFor returns those of a storage's content types that allow some or all volumes of the given type.
-func ContentTypesFor(allowed []string, content string) []string {
-	return lists.Filter(allowed, func(c string) bool { return c == content || content != "" && wholeContent[c] == content })
+// AllowsContent reports whether the content types of a storage include the given one.
+func AllowsContent(allowed []string, content string) bool {
+	return slices.Contains(allowed, content) || slices.Contains(allowed, GenericContent(content))
 }
 
 // diskDirectory returns the subdirectory in which a storage keeps the disks of guests, or "" if it takes none.
 func (e Entry) diskDirectory() string {
-	content := SplitList(cmp.Or(e.Text("content"), "images"))
-	if len(ContentTypesFor(content, "images")) == 0 && len(ContentTypesFor(content, "rootdir")) == 0 {
+	content := lists.Map(SplitList(cmp.Or(e.Text("content"), "images")), GenericContent)
+	if !slices.Contains(content, "images") && !slices.Contains(content, "rootdir") {
 		return ""
 	}
 	for _, override := range SplitList(e.Text("content-dirs")) {

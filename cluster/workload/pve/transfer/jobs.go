@@ -26,7 +26,7 @@ func (t *transfer) addBackupJobs() {
 		}
 		jobs = append(jobs, job)
 		t.addStorage(cmp.Or(job.Text("storage"), pveconf.LocalStorage), "backup")
-		t.addStorage(pveconf.Option(job.Text("fleecing"), "storage"), "images")
+		t.addStorage(pveconf.Option(job.Text("fleecing"), "storage"), "vm-vol")
 	}
 	t.pinClusterRetention()
 

@@ -29,7 +29,7 @@ func (t *transfer) addStorageOf(g pveconf.GuestFile) {
 		case "hookscript":
 			t.addStorage(id, "snippets")
 		case "vmstatestorage":
-			t.addStorage(id, "images")
+			t.addStorage(id, "vm-state")
 		}
 	}
 }
@@ -54,19 +54,28 @@ func (t *transfer) addStorage(id, content string) {
 	if !exists || len(allowed) == 0 || len(t.storageDifferences(own, theirs)) > 0 {
 		return
 	}
-	missing := lists.Without(pveconf.ContentTypesFor(pveconf.SplitList(own.Text("content")), content), allowed)
-	if len(missing) > 0 && !slices.Contains(allowed, content) {
-		t.changeList(pveconf.StorageFile, theirs, "content", append(lists.Without(allowed, []string{"none"}), missing...))
-		t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", strings.Join(missing, ","), id))
+	ownContent := pveconf.SplitList(own.Text("content"))
+	if !pveconf.AllowsContent(ownContent, content) || pveconf.AllowsContent(allowed, content) {
+		return
 	}
+	if !slices.Contains(ownContent, content) {
+		content = pveconf.GenericContent(content)
+	}
+
+	// Proxmox VE would drop a narrow type beside its generic one, and a rollback would take that for somebody else's change.
+	kept := lists.Filter(allowed, func(c string) bool { return c != "none" && pveconf.GenericContent(c) != content })
+	t.changeList(pveconf.StorageFile, theirs, "content", append(kept, content))
+	t.changed = append(t.changed, fmt.Sprintf("allow content type %s on storage %s", content, id))
 }
 
 // keepsStorage reports whether the cluster's entry of a storage differs from the machine's only by allowing more content.
 func (t *transfer) keepsStorage(id string) bool {
 	own, _ := t.own.FindEntry(pveconf.StorageFile, id)
 	theirs, exists := t.cluster.FindEntry(pveconf.StorageFile, id)
-	dropped := lists.Without(pveconf.SplitList(own.Text("content")), pveconf.SplitList(theirs.Text("content")))
-	return exists && theirs.IsForNode(t.home) && len(dropped) == 0 &&
+	isDropped := func(content string) bool {
+		return !pveconf.AllowsContent(pveconf.SplitList(theirs.Text("content")), content)
+	}
+	return exists && theirs.IsForNode(t.home) && !slices.ContainsFunc(pveconf.SplitList(own.Text("content")), isDropped) &&
 		pveconf.StorageContent(own.WithValue("content", "")) == pveconf.StorageContent(theirs.WithValue("content", ""))
 }
 

@@ -198,9 +198,20 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			want: map[string]string{"jobs.cfg": "vzdump: j\n\tstorage local\n\tvmid 100\n\tprune-backups keep-all=1\n"},
 		},
 		{
-			name: "content types for only some volumes of a VM", guest: "scsi0: local:100/a.raw\n",
+			name: "content types for only some volumes of a VM", guest: "scsi0: local:100/a.raw\nvmstatestorage: local\n",
 			own:  pmxcfs.Database{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tcontent vm-vol,vm-state\n"},
 			want: map[string]string{"storage.cfg": "local content iso,vztmpl,backup,import iso,vztmpl,backup,import,vm-vol,vm-state"},
+		},
+		{
+			name: "a content type that includes the cluster's", guest: "scsi0: tank:100/a.raw\n",
+			own:     pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images\n"},
+			cluster: pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent vm-state,iso\n"},
+			want:    map[string]string{"storage.cfg": "tank content vm-state,iso iso,images"},
+		},
+		{
+			name: "a content type that the cluster's includes", guest: "scsi0: tank:100/a.raw\n",
+			own:     pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent vm-vol\n"},
+			cluster: pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images\n"},
 		},
 		{
 			name: "a storage that the cluster allows no content on", guest: "scsi0: tank:100/a.raw\n",
