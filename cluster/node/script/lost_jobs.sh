@@ -74,12 +74,12 @@ create_job() { # JOB TARGET FILE
 
   while read -r key value; do
     case $key in
-    target | source | disable | remove_job) ;; # the recovery has outdated these
     comment) # the file has it percent-encoded
       value=${value//\\/%5C}
       printf -v value %b "${value//%/\\x}"
       options+=("--comment=$value")
       ;;
+    target | source | disable | remove_job) ;; # the recovery has outdated these
     *) options+=("--$key=${value:-1}") ;;
     esac
   done < <(tail -n +2 "$3")
