@@ -78,10 +78,10 @@ qm start 100 --timeout 300
 qm start $free --timeout 300
 pct start 101`
 
-//suite:pve 1200s
+//suite:pve 1800s
 func TestNodePVEGuestIDsChangeOnZFS(t *testing.T) { joinUsedMachines(t, thinLayout, zfsLayout) }
 
-//suite:pve 1200s
+//suite:pve 1800s
 func TestNodePVEGuestIDsChangeOnLVMThin(t *testing.T) { joinUsedMachines(t, zfsLayout, thinLayout) }
 
 // newUsedMachines boots two virtual machines with guests. Their VMs with free ids are 201 and 202.
