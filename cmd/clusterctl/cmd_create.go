@@ -96,7 +96,7 @@ and --votes N.`,
 	f.IntVar(&o.tokenCoefficient, "token-coefficient", 0,
 		"time in `ms` added to the token timeout for each node after the second (default: 650, or 125 on Proxmox VE)")
 	f.StringVar(&o.spec.TwoNode, "two-node", "auto",
-		"two_node `mode`: auto, yes or no; auto enables it for two nodes on which Pacemaker is enabled, except with diskless sbd")
+		"two_node `mode`: auto, yes or no; auto enables it for two nodes that will run Pacemaker, except with diskless sbd")
 	f.BoolVar(&o.spec.NoStart, "no-start", false, "do not start corosync")
 	f.BoolVar(&o.spec.NoEnable, "no-enable", false, "do not start corosync at boot")
 	f.BoolVar(&o.spec.Pacemaker, "pacemaker", false, "also start and enable Pacemaker, and wait for it to come online")
