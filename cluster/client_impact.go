@@ -71,9 +71,7 @@ func (c *Client) readImpact(ctx context.Context, p *node.Plan, old *view.View) [
 	}
 
 	conn := c.Connector.Fresh()
-	conn.OnMemberChanges = nil                          // the command itself updates a saved cluster
-	ctx, cancel := context.WithTimeout(ctx, 2*lookTime) // for the seeds, and then for the other nodes
-	defer cancel()
+	conn.OnMemberChanges = nil // the command itself updates a saved cluster
 	v, nodes, err := conn.ReadCluster(ctx, seeds)
 	if err != nil {
 		return nil
