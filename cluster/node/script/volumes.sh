@@ -15,14 +15,12 @@ list_volumes() {
     sub list_content {
       my ($storage, $kind, $guest) = @_;
       return @{ PVE::Storage::volume_list($config, $storage, $guest, "backup") } if $kind eq "backup";
-      return @{ PVE::Storage::vdisk_list($config, $storage, $guest)->{$storage} };
+      return @{ PVE::Storage::vdisk_list($config, $storage, $guest)->{$storage} // [] }; # it skips storage that holds no disks
     }
 
     for my $storage (sort keys %{ $config->{ids} }) {
       next if !PVE::Storage::storage_check_enabled($config, $storage, undef, 1);
-      my $content = $config->{ids}{$storage}{content};
-      my %has = (backup => $content->{backup}, disk => scalar grep { $content->{$_} } qw(images vm-vol vm-state rootdir ct-vol));
-      for my $kind (grep { $has{$_} } sort keys %has) {
+      for my $kind ($config->{ids}{$storage}{content}{backup} ? "backup" : (), "disk") {
         my $volumes = eval {
           PVE::Tools::run_fork_with_timeout(60, sub { [map { list_content($storage, $kind, $_) } @ARGV ? @ARGV : undef] });
         };
