@@ -63,7 +63,7 @@ restore_job() { # GUEST JOB FILE
 }
 
 create_job() { # JOB TARGET FILE
-  local jobs key value options=()
+  local jobs saved key value options=()
   jobs=$(print_replication_jobs) || return
   if awk -v guest="^${1%-*}-" -v node="$2" '
     /^[a-z]+:/ { is_own = $2 ~ guest }
@@ -72,6 +72,7 @@ create_job() { # JOB TARGET FILE
     return 0 # an earlier attempt or the admin has created it
   fi
 
+  saved=$(tail -n +2 "$3") || return
   while read -r key value; do
     case $key in
     comment) # the file has it percent-encoded
@@ -82,6 +83,6 @@ create_job() { # JOB TARGET FILE
     target | source | disable | remove_job) ;; # the recovery has outdated these
     *) options+=("--$key=${value:-1}") ;;
     esac
-  done < <(tail -n +2 "$3")
+  done <<<"$saved"
   pvesr create-local-job "$1" "$2" --disable 1 "${options[@]}" >&2 </dev/null
 }

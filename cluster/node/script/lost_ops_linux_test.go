@@ -153,6 +153,8 @@ func TestTheJobOfARecoveredGuestWaitsForUndrain(t *testing.T) {
 		"not before the disks are safe": {take + ": >datasets; " + claim + "echo $?; cat $jobs_file", "1"},
 		"a failure can be retried": {
 			take + "touch broken; " + claim + "echo $?; rm broken; " + claim + "grep target $jobs_file", "1\n\ttarget n1"},
+		"its options cannot be read": {
+			take + "tail() { return 1; }; " + claim + "echo $?; unset -f tail; " + claim + "cat created", "1\ncreate-local-job 100-0 n1" + options},
 		"the admin has recreated it": {take + `printf 'local: 100-3\n\ttarget n1\n' >$jobs_file; ` + claim + "echo $?; cat created", "0"},
 		"the guest was migrated back by hand": {
 			take + byHand + claim + "cat created; tr -d 0-9 <datasets", "create-local-job 100-0 n2" + options + "\ntank\ntank/before-recovery--vm--disk-"},
