@@ -22,7 +22,7 @@ type VzdumpDefaults struct {
 
 // ParseVzdumpDefaults reads the answer of look_at_vzdump in script/vzdump.sh.
 func ParseVzdumpDefaults(sections map[string]node.Section) (d VzdumpDefaults, err error) {
-	d.release = ParseRelease(sections)
+	d.release = ParseRelease(sections).Major
 
 	r := node.NewReader(sections)
 	defaults := map[string]string{}
@@ -118,9 +118,10 @@ func retentionIn(options map[string]string) string {
 	}
 }
 
-// ParseRelease reads the major release from the answer of look_at_vzdump. It returns 0 if that is not known.
-func ParseRelease(sections map[string]node.Section) int {
+// ParseRelease reads the version of pve-manager from the answer of look_at_vzdump. Major is 0 if that is not known.
+func ParseRelease(sections map[string]node.Section) node.Version {
 	// Unchecked: without the release, every option counts that some release knows.
-	major, _, _ := strings.Cut(sections["release"].Unchecked(), ".")
-	return pveconf.ParseCount(major)
+	major, rest, _ := strings.Cut(sections["release"].Unchecked(), ".")
+	minor, patch, _ := strings.Cut(rest, ".")
+	return node.Version{Major: pveconf.ParseCount(major), Minor: pveconf.ParseCount(minor), Patch: pveconf.ParseCount(patch)}
 }

@@ -41,6 +41,31 @@ func TestAPlainJoinComparesTheReleases(t *testing.T) {
 	}
 }
 
+func TestNarrowContentTypesNeedANewReleaseOnAllNodes(t *testing.T) {
+	const localForDisks, tankForDisks = "dir: local\n\tpath /var/lib/vz\n\tcontent vm-vol\n", "dir: tank\n\tpath /srv/tank\n\tcontent vm-vol\n"
+	for _, tt := range []struct {
+		name, guest                    string
+		clusterRelease, clusterStorage string
+		release, storage               string
+		harms                          []string
+	}{
+		{"all nodes know them", "scsi0: local:100/a.raw\n", "9.2.29", installedLocal, "9.10.0", localForDisks, nil},
+		{"an entry would get one", "scsi0: local:100/a.raw\n", "9.2.28", installedLocal, "9.3.1", localForDisks, []string{"version:n1"}},
+		{"a new entry has one", "scsi0: tank:100/a.raw\n", "9.1.1", installedLocal, "9.3.1", installedLocal + tankForDisks, []string{"version:n1"}},
+		{"the cluster has one", "", "9.3.1", installedLocal + tankForDisks, "9.2.3", installedLocal, []string{"version:n2"}},
+		{"nobody has one", "", "9.3.1", installedLocal, "9.2.3", installedLocal, nil},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			ps, _ := checkJoin(t,
+				installed("n1", pmxcfs.Database{"?release": tt.clusterRelease, "storage.cfg": tt.clusterStorage}),
+				installed("n2", pmxcfs.Database{"?release": tt.release, "storage.cfg": tt.storage, vmFile: "memory: 48\n" + tt.guest}))
+			if !slices.Equal(harmWords(ps), tt.harms) || ps.Err() != nil {
+				t.Error(ps, harmWords(ps))
+			}
+		})
+	}
+}
+
 func TestTheHarmsOfAJoinWithGuests(t *testing.T) {
 	const owner = "user:ann@pve:1:0::::::\nacl:1:/vms/100:ann@pve:PVEVMUser:\n"
 	for _, tt := range []struct {
