@@ -112,19 +112,24 @@ func (e Entry) MayBeSamePlace(other Entry) bool {
 	return anywhere(e).IsSamePlace(anywhere(other))
 }
 
-// GenericContent returns the content type that includes the given one. Only pve-storage 9.1.17 and later know the narrow types.
+// narrowContent has the content types into which pve-storage 9.1.17 and later divide a generic one.
+var narrowContent = map[string][]string{"images": {"vm-vol", "vm-state"}, "rootdir": {"ct-vol"}}
+
+// GenericContent returns the content type that includes the given one.
 func GenericContent(content string) string {
-	switch content {
-	case "vm-vol", "vm-state":
-		return "images"
-	case "ct-vol":
-		return "rootdir"
+	for generic, narrow := range narrowContent {
+		if slices.Contains(narrow, content) {
+			return generic
+		}
 	}
 	return content
 }
 
 // AllowsContent reports whether the content types of a storage include the given one.
 func AllowsContent(allowed []string, content string) bool {
+	if narrow, isGeneric := narrowContent[content]; isGeneric && len(lists.Without(narrow, allowed)) == 0 {
+		return true
+	}
 	return slices.Contains(allowed, content) || slices.Contains(allowed, GenericContent(content))
 }
 

@@ -214,6 +214,11 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			cluster: pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images\n"},
 		},
 		{
+			name: "content types that add up to the node's", guest: "scsi0: tank:100/a.raw\n",
+			own:     pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n"},
+			cluster: pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent vm-vol,vm-state,ct-vol\n"},
+		},
+		{
 			name: "a storage that the cluster allows no content on", guest: "scsi0: tank:100/a.raw\n",
 			own:     pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images\n"},
 			cluster: pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent none\n"},
