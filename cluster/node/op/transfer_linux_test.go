@@ -284,6 +284,25 @@ func TestARollbackKeepsWhatARemainingGuestNeeds(t *testing.T) {
 	}
 }
 
+func TestARollbackRestoresANarrowContentType(t *testing.T) {
+	const nas = "nfs: nas\n\tcontent "
+	for _, tt := range []struct{ name, before, after, bystander, want string }{
+		{"only states", "vm-state", "images", "vmstatestorage: nas\nvmstate: nas:200/state.raw", "vm-state"},
+		{"only disks", "vm-vol", "vm-vol,vm-state", "scsi0: nas:200/a.raw", "vm-vol"},
+		{"a disk has arrived", "vm-state", "images", "scsi0: nas:200/a.raw", "vm-state,images"},
+		{"a state has arrived", "vm-vol", "vm-vol,vm-state", "vmstate: nas:200/state.raw", "vm-vol,vm-state"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			commands := withItems(op.TransferItem{Kind: op.ChangedList, File: "storage.cfg", ID: "nas", Text: "content " + tt.before + " " + tt.after}) +
+				"op_importguests && mkdir -p nodes/n1/qemu-server && echo '" + tt.bystander + "' >nodes/n1/qemu-server/200.conf && op_withdrawguests"
+			out, after := runTransfer(t, map[string]string{"storage.cfg": nas + tt.before + "\n"}, commands)
+			if after["storage.cfg"] != nas+tt.want+"\n" {
+				t.Errorf("it left %q, and printed %q", after, out)
+			}
+		})
+	}
+}
+
 func TestAGuestThatReturnsGetsItsOwnStorageNameBack(t *testing.T) {
 	const config = "#NAME: notes\ncicustom: user=NAME:snippets/a,meta=NAME:snippets/b\nscsi0: NAME:100/a.raw\nscsi1: my-filer:1\nvmstatestorage: NAME\n"
 	inCluster := strings.ReplaceAll(config, "NAME", "filer")

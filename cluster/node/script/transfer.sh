@@ -238,7 +238,7 @@ list_needed_words() {
   for word in ${after//,/ }; do
     [[ ,$before, != *",$word,"* ]] || continue
     case $key in
-    content) is_content_in_use "$2" "$word" || continue ;;
+    content) is_content_in_use "$2" "$word" "$before" || continue ;;
     exclude) is_on_other_node "$word" || continue ;; # the job would prune its backups
     *) continue ;;
     esac
@@ -246,12 +246,16 @@ list_needed_words() {
   done
 }
 
-is_content_in_use() { # STORAGE TYPE
+# is_content_in_use STORAGE TYPE LIST: a use does not count if the LIST of types allows it anyway.
+is_content_in_use() {
+  [[ ,$3, != *",$2,"* ]] || return 1
   local storage=${1//./\\.}
   local volume="^[a-z][a-z0-9]*:(.*[ =])?$storage:"
   case $2 in
   backup) grep -qsE "^\s+storage\s+$storage\s*$" /etc/pve/jobs.cfg ;;
-  images | vm-vol | vm-state) grep -qsE "$volume([0-9]+/|vm-|base-)|^vmstatestorage: *$storage$" /etc/pve/nodes/*/qemu-server/*.conf ;;
+  images) is_content_in_use "$1" vm-vol "$3" || is_content_in_use "$1" vm-state "$3" ;;
+  vm-vol) grep -qsP "^(?!vmstate:)$volume([0-9]+/|vm-|base-)" /etc/pve/nodes/*/qemu-server/*.conf ;;
+  vm-state) grep -qsE "^vmstate: *$storage:|^vmstatestorage: *$storage$" /etc/pve/nodes/*/qemu-server/*.conf ;;
   rootdir | ct-vol) grep -qsE "$volume([0-9]+/|vm-|base|subvol-)" /etc/pve/nodes/*/lxc/*.conf ;;
   *) grep -qsE "$volume$2/" /etc/pve/nodes/*/{qemu-server,lxc}/*.conf ;;
   esac
