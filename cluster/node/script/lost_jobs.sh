@@ -57,7 +57,8 @@ restore_job() { # GUEST JOB FILE
   elif [ -n "${record-}" ]; then # that node has failed too, and has newer data now
     sed "1s/ .*/ $own_id/" "$3" | write_pve_file "${RECEIPTS#/etc/pve/}/job-$peer-$2" || return
   else
-    create_job "$2" "$target" "$3" || fail "cannot recreate replication job $2; to do without it, delete $3" || return
+    create_job "$2" "$target" "$3" ||
+      fail "cannot recreate replication job $2; correct its options in $3, or delete that file to do without the job" || return
   fi
   rm -f "$3"
 }
