@@ -7,8 +7,11 @@ import (
 	"testing"
 
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/pmxcfs"
+	"clusterctl/cluster/workload/pve/transfer"
+	"clusterctl/test/clustertest"
 )
 
 func harmWords(ps problem.Problems) (words []string) {
@@ -53,6 +56,7 @@ func TestNarrowContentTypesNeedANewReleaseOnAllNodes(t *testing.T) {
 		{"an entry would get one", "scsi0: local:100/a.raw\n", "9.2.28", installedLocal, "9.3.1", localForDisks, []string{"version:n1"}},
 		{"a new entry has one", "scsi0: tank:100/a.raw\n", "9.1.1", installedLocal, "9.3.1", installedLocal + tankForDisks, []string{"version:n1"}},
 		{"the cluster has one", "", "9.3.1", installedLocal + tankForDisks, "9.2.3", installedLocal, []string{"version:n2"}},
+		{"a version is not known", "", "9.3.1", installedLocal + tankForDisks, "", installedLocal, []string{"version:n2"}},
 		{"nobody has one", "", "9.3.1", installedLocal, "9.2.3", installedLocal, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -63,6 +67,30 @@ func TestNarrowContentTypesNeedANewReleaseOnAllNodes(t *testing.T) {
 				t.Error(ps, harmWords(ps))
 			}
 		})
+	}
+}
+
+// n1 and the new node n3 are up to date, but the version of the member n2 cannot be read.
+func TestMembersAreCheckedOnlyForNewContentTypes(t *testing.T) {
+	const withNarrowType = installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent vm-vol\n"
+	for clusterStorage, want := range map[string][]string{installedLocal: {"version:n2"}, withNarrowType: nil} {
+		w := clustertest.WithPVE(t, 2, 3)
+		v, facts := w.View(t), w.Facts()[2:]
+		facts[0].PVE.Guests = []string{"100"}
+		nodes := map[string]node.Node{
+			"n1": databaseNode{db: installed("n1", pmxcfs.Database{"?release": "9.3.1", "storage.cfg": clusterStorage})},
+			"n3": databaseNode{db: installed("n3", pmxcfs.Database{
+				"?release": "9.3.1", "storage.cfg": withNarrowType, "nodes/n3/qemu-server/100.conf": "scsi0: tank:100/a.raw\n",
+			})},
+		}
+
+		j := view.NewJoining(v, facts)
+		j.KeepsGuests = true
+		var ps problem.Problems
+		transfer.ReadForJoin(t.Context(), v, facts, nodes).CheckJoin(&ps, j)
+		if !slices.Equal(harmWords(ps), want) || ps.Err() != nil {
+			t.Errorf("got %v, want %v: %v", harmWords(ps), want, ps)
+		}
 	}
 }
 

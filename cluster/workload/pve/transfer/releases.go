@@ -71,25 +71,41 @@ func (r releases) checkMix(ps *problem.Problems, joining []*node.Facts, storage 
 	}
 }
 
-// checkContentTypes finds the nodes that cannot read a list of content types in the cluster's storage.cfg after the join.
+// checkContentTypes finds the nodes that could not read a list of content types in the cluster's storage.cfg after the join.
 // Proxmox VE's API has the same check (API2/Storage/Config.pm), but the join writes the file directly.
-func (r releases) checkContentTypes(ps *problem.Problems, storage string) {
-	var restricted []string
-	for _, e := range pveconf.ParseEntries(storage) {
-		if slices.ContainsFunc(pveconf.SplitList(e.Text("content")), func(c string) bool { return pveconf.GenericContent(c) != c }) {
-			restricted = append(restricted, e.ID)
+func (r releases) checkContentTypes(ps *problem.Problems, j *view.Joining, before, after string) {
+	restricted := restrictedStorage(after)
+	for _, f := range j.Facts {
+		r.checkKnowsNarrowTypes(ps, f.Node, restricted)
+	}
+	if j.Members != nil {
+		for _, name := range view.NamesWithParked(j.Members) {
+			r.checkKnowsNarrowTypes(ps, name, lists.Without(restricted, restrictedStorage(before)))
 		}
 	}
-	if len(restricted) == 0 {
+}
+
+// restrictedStorage returns the entries of storage.cfg that have a narrow content type.
+func restrictedStorage(file string) (ids []string) {
+	for _, e := range pveconf.ParseEntries(file) {
+		if slices.ContainsFunc(pveconf.SplitList(e.Text("content")), func(c string) bool { return pveconf.GenericContent(c) != c }) {
+			ids = append(ids, e.ID)
+		}
+	}
+	return ids
+}
+
+func (r releases) checkKnowsNarrowTypes(ps *problem.Problems, name string, storage []string) {
+	needed := node.Version{Major: 9, Minor: 2, Patch: 29}
+	if len(storage) == 0 || r[name].Compare(needed) >= 0 {
 		return
 	}
 
-	needed := node.Version{Major: 9, Minor: 2, Patch: 29}
-	for _, name := range slices.Sorted(maps.Keys(r)) {
-		if r[name].Compare(needed) < 0 {
-			ps.AddHarm(problem.CodeVersion, []string{name}, name, howto.Step("Upgrade the node to Proxmox VE "+needed.String()+" or later first"),
-				"the node does not know the content types of storage %s, and would reset them to the defaults for the whole cluster",
-				problem.AndList(restricted))
-		}
+	runs := "runs Proxmox VE " + r[name].String()
+	if r[name].Major == 0 {
+		runs = "runs an unknown version of Proxmox VE"
 	}
+	ps.AddHarm(problem.CodeVersion, []string{name}, name, howto.Step("Make sure that the node is online and runs "+needed.String()+" or later"),
+		"the node %s; versions before %s reset the content types of storage %s to the defaults for the whole cluster",
+		runs, needed, problem.AndList(storage))
 }

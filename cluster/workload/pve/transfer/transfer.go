@@ -119,7 +119,7 @@ func (d Databases) CheckJoin(ps *problem.Problems, j *view.Joining) {
 		j.Arrivals = append(j.Arrivals, t.planArrival(j.Members)...)
 	}
 	d.releases.checkMix(ps, joining, cluster[pveconf.StorageFile])
-	d.releases.checkContentTypes(ps, cluster[pveconf.StorageFile])
+	d.releases.checkContentTypes(ps, j, d.cluster[pveconf.StorageFile], cluster[pveconf.StorageFile])
 	if ps.Err() == nil {
 		m.ids.checkAllApplied(ps)
 		m.warnOfHarm(ps, d.cluster, cluster)

@@ -199,8 +199,9 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 		},
 		{
 			name: "content types for only some volumes of a VM", guest: "scsi0: local:100/a.raw\nvmstatestorage: local\n",
-			own:  pmxcfs.Database{"storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tcontent vm-vol,vm-state\n"},
-			want: map[string]string{"storage.cfg": "local content iso,vztmpl,backup,import iso,vztmpl,backup,import,vm-vol,vm-state"},
+			own:     pmxcfs.Database{"?release": "9.3.1", "storage.cfg": "dir: local\n\tpath /var/lib/vz\n\tcontent vm-vol,vm-state\n"},
+			cluster: pmxcfs.Database{"?release": "9.3.1"},
+			want:    map[string]string{"storage.cfg": "local content iso,vztmpl,backup,import iso,vztmpl,backup,import,vm-vol,vm-state"},
 		},
 		{
 			name: "a content type that includes the cluster's", guest: "scsi0: tank:100/a.raw\n",
@@ -215,8 +216,8 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 		},
 		{
 			name: "content types that add up to the node's", guest: "scsi0: tank:100/a.raw\n",
-			own:     pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n"},
-			cluster: pmxcfs.Database{"storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent vm-vol,vm-state,ct-vol\n"},
+			own:     pmxcfs.Database{"?release": "9.3.1", "storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent images,rootdir\n"},
+			cluster: pmxcfs.Database{"?release": "9.3.1", "storage.cfg": installedLocal + "dir: tank\n\tpath /srv/tank\n\tcontent vm-vol,vm-state,ct-vol\n"},
 		},
 		{
 			name: "a storage that the cluster allows no content on", guest: "scsi0: tank:100/a.raw\n",
