@@ -22,6 +22,15 @@ const (
 	lrmDisarm      = "disarm"
 )
 
+// lrmStateOf returns the state of pve-ha-lrm. The daemon cannot write lrm_status without quorum, so that file may be from
+// before the boot. Then only the watchdog shows whether the daemon is at work.
+func lrmStateOf(p *node.PVE) string {
+	if p.LRM != "" && !p.Writable && !p.Watchdog {
+		return lrmIdle
+	}
+	return p.LRM
+}
+
 // CheckWatchdog refuses an action that would make HA's watchdog reset the node.
 func CheckWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 	remedy := howto.Join(
@@ -29,7 +38,7 @@ func CheckWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 		howto.Or("Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards"))
 	lrm := f.Units[LrmUnit]
 	hasNeverRun := f.PVE != nil && f.PVE.LRM == "" && f.PVE.Homes != nil && len(StateOf(f.PVE).activeOn(name)) == 0
-	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || (f.PVE.LRM == lrmMaintenance || hasNeverRun) && !f.PVE.Watchdog)
+	isReleased := f.PVE != nil && (lrmStateOf(f.PVE) == lrmIdle || (f.PVE.LRM == lrmMaintenance || hasNeverRun) && !f.PVE.Watchdog)
 	if (lrm.Running() || lrm.Stopping()) && !isReleased {
 		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
 	}
@@ -47,7 +56,7 @@ func CheckStop(v *view.View, ps *problem.Problems, n *view.Node) {
 	if !checkLRMCanStop(ps, n, ha) {
 		return
 	}
-	needsMaster := p.LRM == lrmActive || p.Writable && len(ha.activeOn(n.Name)) > 0
+	needsMaster := lrmStateOf(p) == lrmActive || p.Writable && len(ha.activeOn(n.Name)) > 0
 	hasMaster := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
 		return f.Units[CrmUnit].Running() && f.Runtime != nil
 	})
@@ -85,7 +94,7 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha State) bool {
 	case p.LRM == "":
 		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
 			"pve-ha-lrm is running, but its state is unknown; the watchdog may reset the node")
-	case p.LRM == lrmLost:
+	case lrmStateOf(p) == lrmLost:
 		ps.Add(problem.CodeFence, n.Name, howto.Step("Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status)"),
 			"pve-ha-lrm has lost its lock; the watchdog is about to reset the node")
 	case ha.IgnoresGuestsOf(n.Name) && !ha.IsChanging:
@@ -93,7 +102,7 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha State) bool {
 		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
 			"pve-ha-lrm cannot stop in maintenance mode until all guests have left the node, and HA has found no target node for %s",
 			problem.AndList(GuestIDs(pinned)))
-	case p.LRM != lrmIdle && !isOnCourse(p):
+	case lrmStateOf(p) != lrmIdle && !isOnCourse(p):
 		ps.Add(problem.CodeFence, n.Name, howto.Step("Wait for the state change to finish (see ha-manager status)"),
 			"pve-ha-lrm is in transition (state: %s, mode: %s)", p.LRM, p.LRMMode)
 	default:
@@ -124,7 +133,7 @@ func howToEndMaintenance(on *view.Node, name string) howto.Command {
 func CheckJoin(ps *problem.Problems, j *view.Joining) {
 	for _, name := range nodesWithHA(j) {
 		n := j.All.Node(name)
-		if checkLRMCanStop(ps, n, StateOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
+		if checkLRMCanStop(ps, n, StateOf(n.Facts.PVE)) && lrmStateOf(n.Facts.PVE) == lrmActive && !n.Facts.Units[CrmUnit].Running() {
 			ps.Add(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", howto.Shell("systemctl start pve-ha-crm")),
 				"pve-ha-lrm cannot release the watchdog unless pve-ha-crm is running to freeze the guests")
 		}

@@ -237,6 +237,23 @@ func TestANodeThatLostQuorumJustAfterJoiningCanBeStopped(t *testing.T) {
 	}
 }
 
+// lrm_status still has the state from before the boot, because pve-ha-lrm cannot write it without quorum.
+func TestANodeThatHasBootedWithoutQuorumCanBeStopped(t *testing.T) {
+	for _, mode := range []string{"active", "shutdown"} {
+		for _, holdsWatchdog := range []bool{false, true} {
+			v := clustertest.WithHAGuests(t).View(t)
+			for _, f := range v.ReachedFacts() {
+				f.Runtime.Quorum.Quorate = false
+				f.PVE.LRM, f.PVE.LRMMode, f.PVE.Writable, f.PVE.Watchdog = "active", mode, false, holdsWatchdog
+			}
+			_, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
+			if isRefused := problem.ProblemsOf(err).HasCode(problem.CodeFence, "n3"); isRefused != holdsWatchdog || !isRefused && err != nil {
+				t.Errorf("mode %s, watchdog held: %v: got %v", mode, holdsWatchdog, err)
+			}
+		}
+	}
+}
+
 // Where HA cannot be brought to rest, corosync is not stopped.
 func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 	tests := []struct {
