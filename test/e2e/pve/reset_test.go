@@ -31,7 +31,7 @@ func TestNodePVENodesStartInTurnAfterAReset(t *testing.T) {
 	}
 	s.On("n1", `grep '"state":"active"' /etc/pve/local/lrm_status && ! corosync-quorumtool`)
 
-	s.run(cli.ExitOK, "--yes", "stop", "--all")
+	s.Mentions(s.run(cli.ExitOK, "--yes", "stop", "--all"), "vm:100") // HA cannot freeze it
 	s.OnEach("! systemctl is-active corosync")
 	s.Each(func(n *lab.Node) error { return n.Heal(t.Context(), 1) })
 	for _, name := range s.Names() {

@@ -22,13 +22,10 @@ const (
 	lrmDisarm      = "disarm"
 )
 
-// lrmStateOf returns the state of pve-ha-lrm. The daemon cannot write lrm_status without quorum, so that file may be from
-// before the boot. Then only the watchdog shows whether the daemon is at work.
-func lrmStateOf(p *node.PVE) string {
-	if p.LRM != "" && !p.Writable && !p.Watchdog {
-		return lrmIdle
-	}
-	return p.LRM
+// isLRMWaitingForQuorum reports whether pve-ha-lrm is idle, whatever lrm_status says. It cannot write that file without
+// quorum, so the state there may be from before the boot. Such a daemon exits on request, and its guests are not frozen.
+func isLRMWaitingForQuorum(p *node.PVE) bool {
+	return p.LRM != "" && !p.Writable && !p.Watchdog
 }
 
 // CheckWatchdog refuses an action that would make HA's watchdog reset the node.
@@ -38,7 +35,7 @@ func CheckWatchdog(ps *problem.Problems, f *node.Facts, name string) {
 		howto.Or("Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards"))
 	lrm := f.Units[LrmUnit]
 	hasNeverRun := f.PVE != nil && f.PVE.LRM == "" && f.PVE.Homes != nil && len(StateOf(f.PVE).activeOn(name)) == 0
-	isReleased := f.PVE != nil && (lrmStateOf(f.PVE) == lrmIdle || (f.PVE.LRM == lrmMaintenance || hasNeverRun) && !f.PVE.Watchdog)
+	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || (f.PVE.LRM == lrmMaintenance || hasNeverRun) && !f.PVE.Watchdog)
 	if (lrm.Running() || lrm.Stopping()) && !isReleased {
 		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
 	}
@@ -56,7 +53,7 @@ func CheckStop(v *view.View, ps *problem.Problems, n *view.Node) {
 	if !checkLRMCanStop(ps, n, ha) {
 		return
 	}
-	needsMaster := lrmStateOf(p) == lrmActive || p.Writable && len(ha.activeOn(n.Name)) > 0
+	needsMaster := p.LRM == lrmActive && !isLRMWaitingForQuorum(p) || p.Writable && len(ha.activeOn(n.Name)) > 0
 	hasMaster := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool {
 		return f.Units[CrmUnit].Running() && f.Runtime != nil
 	})
@@ -94,7 +91,9 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha State) bool {
 	case p.LRM == "":
 		ps.Add(problem.CodeFence, n.Name, howto.Step("On the node, check the HA status", howto.Shell("ha-manager status")),
 			"pve-ha-lrm is running, but its state is unknown; the watchdog may reset the node")
-	case lrmStateOf(p) == lrmLost:
+	case isLRMWaitingForQuorum(p):
+		return true
+	case p.LRM == lrmLost:
 		ps.Add(problem.CodeFence, n.Name, howto.Step("Wait until pve-ha-lrm regains its lock or the node has been reset (see ha-manager status)"),
 			"pve-ha-lrm has lost its lock; the watchdog is about to reset the node")
 	case ha.IgnoresGuestsOf(n.Name) && !ha.IsChanging:
@@ -102,7 +101,7 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha State) bool {
 		ps.Add(problem.CodeFence, n.Name, howToUnpin(n, pinned[0]),
 			"pve-ha-lrm cannot stop in maintenance mode until all guests have left the node, and HA has found no target node for %s",
 			problem.AndList(GuestIDs(pinned)))
-	case lrmStateOf(p) != lrmIdle && !isOnCourse(p):
+	case p.LRM != lrmIdle && !isOnCourse(p):
 		ps.Add(problem.CodeFence, n.Name, howto.Step("Wait for the state change to finish (see ha-manager status)"),
 			"pve-ha-lrm is in transition (state: %s, mode: %s)", p.LRM, p.LRMMode)
 	default:
@@ -133,7 +132,7 @@ func howToEndMaintenance(on *view.Node, name string) howto.Command {
 func CheckJoin(ps *problem.Problems, j *view.Joining) {
 	for _, name := range nodesWithHA(j) {
 		n := j.All.Node(name)
-		if checkLRMCanStop(ps, n, StateOf(n.Facts.PVE)) && lrmStateOf(n.Facts.PVE) == lrmActive && !n.Facts.Units[CrmUnit].Running() {
+		if checkLRMCanStop(ps, n, StateOf(n.Facts.PVE)) && n.Facts.PVE.LRM == lrmActive && !n.Facts.Units[CrmUnit].Running() {
 			ps.Add(problem.CodeFence, name, howto.Step("On the node, start pve-ha-crm", howto.Shell("systemctl start pve-ha-crm")),
 				"pve-ha-lrm cannot release the watchdog unless pve-ha-crm is running to freeze the guests")
 		}
@@ -238,12 +237,27 @@ func RequestedState(p *node.PVE, id string) string {
 	return "started"
 }
 
+// unfrozenGuests returns the guests of a node that a stop of its pve-ha-lrm would leave to the master.
+func unfrozenGuests(n *view.Node) []string {
+	if !isLRMWaitingForQuorum(n.Facts.PVE) {
+		return nil
+	}
+	return GuestIDs(StateOf(n.Facts.PVE).activeOn(n.Name))
+}
+
 // WarnOfStop warns that HA leaves the guests of stopped nodes alone.
 func WarnOfStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := howto.Tool(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
 		ps.Warn(problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
 			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
+	}
+	for _, name := range nodesRunning(v, nodes, LrmUnit) {
+		if ids := unfrozenGuests(v.Node(name)); len(ids) > 0 {
+			ps.Warn(problem.CodeHAGuest, name, howto.Step("To avoid that, start the node together with the others"),
+				"HA cannot freeze %s without quorum, and recovers the node's guests elsewhere once the others have quorum without it",
+				problem.AndList(ids))
+		}
 	}
 	on := Contact(v)
 	if on == nil || Read(v).Disarm != "ignore" {

@@ -234,9 +234,13 @@ func Stop(v *view.View, nodes, stayOff []string) []node.Step {
 		if what := describeHAWait(StateOf(v.Node(lrms[0]).Facts.PVE), lrms); what != "" {
 			steps = append(steps, node.Step{ID: "ha-wait", What: what, Class: node.ClassPrepare, Do: node.ActOn(lrms, settle)})
 		}
+		what := "stop pve-ha-lrm on " + problem.AndList(lrms)
+		if !slices.ContainsFunc(lrms, func(name string) bool { return len(unfrozenGuests(v.Node(name))) > 0 }) {
+			what += " (HA guests are frozen but keep running, and no node is fenced)"
+		}
 		steps = append(steps, node.Step{
 			ID:    "ha-lrm",
-			What:  fmt.Sprintf("stop pve-ha-lrm on %s (HA guests are frozen but keep running, and no node is fenced)", problem.AndList(lrms)),
+			What:  what,
 			Class: node.ClassPrepare, Phase: phase,
 			// A migration may have been asked for since the plan was made, or while pve-ha-lrm stopped.
 			Do:   node.ActOn(lrms, settle, op.StopHAService(LrmUnit), settle),

@@ -254,6 +254,27 @@ func TestANodeThatHasBootedWithoutQuorumCanBeStopped(t *testing.T) {
 	}
 }
 
+func TestAStopWithoutQuorumNamesTheGuestsThatAreNotFrozen(t *testing.T) {
+	for _, isQuorate := range []bool{true, false} {
+		v := clustertest.WithHAGuests(t).View(t)
+		for _, f := range v.ReachedFacts() {
+			f.Runtime.Quorum.Quorate, f.PVE.Writable, f.PVE.Watchdog = isQuorate, isQuorate, isQuorate
+			f.PVE.Files["ha/manager_status"] = `{"service_status":{"vm:101":{"node":"n3","state":"started"}}}`
+			if !isQuorate { // a guest that cannot leave is no obstacle then
+				f.PVE.Files["ha/manager_status"] = `{"node_request":{"n3":{"maintenance":1}},"node_status":{"n3":"maintenance"},` +
+					`"service_status":{"vm:101":{"node":"n3","state":"started","maintenance_node":"n3"}}}`
+			}
+		}
+		p, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p.Notes.HasCode(problem.CodeHAGuest, "n3") == isQuorate || p.Notes.HasCode(problem.CodeHAGuest, "n1") {
+			t.Errorf("quorate: %v: got %v", isQuorate, p.Notes)
+		}
+	}
+}
+
 // Where HA cannot be brought to rest, corosync is not stopped.
 func TestHAThatCannotComeToRestStandsAgainstAStop(t *testing.T) {
 	tests := []struct {
