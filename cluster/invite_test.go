@@ -12,7 +12,7 @@ import (
 
 func requestForConsent(remedy howto.Remedy) problem.Problems {
 	var ps problem.Problems
-	ps.AddHarm(problem.CodeQuorum, []string{"n2"}, "", howto.None, "n2 would lose quorum")
+	ps.AddHarm(problem.Outage, problem.CodeQuorum, []string{"n2"}, "", howto.None, "n2 would lose quorum")
 	ps.Add(problem.CodeNeedsAccept, "", remedy, "the risk has not been accepted")
 	return ps
 }

@@ -34,7 +34,8 @@ func (r *run) checkConsent(harms problem.Problems) error {
 func (rb *rollback) checkConsent(f forecast) error {
 	harms := f.loneStarts()
 	if losers := rb.losersOf(f); len(losers) > 0 {
-		harms.AddHarm(problem.CodeQuorum, losers, "", howto.None, "the rollback would take quorum away from %s", problem.NamesOrCount(losers))
+		harms.AddHarm(problem.Outage, problem.CodeQuorum, losers, "", howto.None,
+			"the rollback would take quorum away from %s", problem.NamesOrCount(losers))
 	}
 
 	return rb.run.refuseHarms(harms, func(words string) howto.Remedy {
@@ -89,7 +90,7 @@ func (r *run) checkUnjoined(ctx context.Context, missing []string) error {
 	}
 
 	var harms problem.Problems
-	harms.AddHarm(problem.CodeFence, missing, "", session.HowToFindCause(),
+	harms.AddHarm(problem.Reset, problem.CodeFence, missing, "", session.HowToFindCause(),
 		"if fencing is enabled, starting Pacemaker now would fence %s for not having joined (startup-fencing)", problem.AndList(missing))
 	return r.checkConsent(harms)
 }

@@ -7,8 +7,20 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// Harm marks a warning that a plan may run only with the admin's consent: lost data, a second quorum, a guest or
-// resource that runs twice or stays down, the reset of a running node, or exposed access.
+// HarmKind says what a harm can cost.
+type HarmKind string
+
+// The kinds of harm. The pause while work moves to another node is none of them.
+const (
+	LostData      HarmKind = "lost data"
+	SecondQuorum  HarmKind = "split brain"
+	RunsTwice     HarmKind = "work that runs twice"
+	Outage        HarmKind = "outage"     // a guest or resource stays down, or the cluster loses quorum
+	Reset         HarmKind = "node reset" // by fencing or by a watchdog
+	ExposedAccess HarmKind = "exposed access"
+)
+
+// Harm marks a warning that a plan may run only with the admin's consent.
 // Its value is the argument of --accept that gives this consent.
 type Harm string
 
@@ -30,7 +42,7 @@ func AcceptWord(code Code, subject string) string {
 
 // AsHarm returns the problem as a warning that needs consent for each subject, such as a node, guest or resource.
 // Without subjects, only the code itself accepts it.
-func (p Problem) AsHarm(subjects ...string) Problem {
+func (p Problem) AsHarm(kind HarmKind, subjects ...string) Problem {
 	if len(subjects) == 0 {
 		subjects = []string{""}
 	}
@@ -39,13 +51,13 @@ func (p Problem) AsHarm(subjects ...string) Problem {
 	for i, subject := range subjects {
 		words[i] = AcceptWord(p.Code, subject)
 	}
-	p.Severity, p.Harm = Warning, Harm(strings.Join(words, ","))
+	p.Severity, p.Kind, p.Harm = Warning, kind, Harm(strings.Join(words, ","))
 	return p
 }
 
 // AddHarm appends a warning that needs consent for each subject. The remedy says how to avoid the harm.
-func (ps *Problems) AddHarm(code Code, subjects []string, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, New(Warning, code, node, remedy, format, args...).AsHarm(subjects...))
+func (ps *Problems) AddHarm(kind HarmKind, code Code, subjects []string, node string, remedy howto.Remedy, format string, args ...any) {
+	*ps = append(*ps, New(Warning, code, node, remedy, format, args...).AsHarm(kind, subjects...))
 }
 
 // AcceptWords returns the words for --accept that cover all harms among the problems.

@@ -28,8 +28,9 @@ type Problem struct {
 	Message  string       // names the thing, and says what is wrong with it
 	Remedy   howto.Remedy // says what to do
 
-	// Harm is set if a plan with this problem needs the admin's consent.
+	// Harm and Kind are set if a plan with this problem needs the admin's consent.
 	Harm Harm
+	Kind HarmKind
 	// IsUndone is set if the problem names a part of the job that the command leaves undone.
 	IsUndone bool
 }

@@ -32,7 +32,7 @@ func TestOneQuestionAcceptsTheHarmsOfAPlan(t *testing.T) {
 			plan := &node.Plan{}
 			plan.Notes.Warn(problem.CodeFence, "", howto.None, "a risk")
 			if tt.isHarm {
-				plan.Notes[0] = plan.Notes[0].AsHarm("n2")
+				plan.Notes[0] = plan.Notes[0].AsHarm(problem.Outage, "n2")
 			}
 
 			err := prompt.confirm(t.Context(), func() error {
@@ -57,7 +57,7 @@ func TestOneQuestionAcceptsTheHarmsOfAPlan(t *testing.T) {
 
 func TestADryRunThatLacksConsentPointsOutAMistypedWord(t *testing.T) {
 	plan := &node.Plan{}
-	plan.Notes.AddHarm(problem.CodeFence, []string{"n2"}, "", howto.None, "a risk")
+	plan.Notes.AddHarm(problem.Outage, problem.CodeFence, []string{"n2"}, "", howto.None, "a risk")
 	prompt := &prompter{dryRun: true, accept: []string{"fense:n2"}}
 
 	notes := prompt.notesToShow(plan)

@@ -262,7 +262,7 @@ func (c *invocation) notePlan(plan *node.Plan) {
 func (c *invocation) noteConsents(texts ...string) {
 	for _, word := range problem.Harm(strings.Join(texts, ",")).Words() {
 		if code, subject, _ := strings.Cut(word, ":"); c.w.Machine(subject) != nil {
-			c.consents = append(c.consents, problem.Problem{Code: problem.Code(code), Node: subject}.AsHarm(subject))
+			c.consents = append(c.consents, problem.Problem{Code: problem.Code(code), Node: subject}.AsHarm(problem.Outage, subject))
 		}
 	}
 }

@@ -84,7 +84,7 @@ func (c *planCheck) lastQuorumStopped() []string {
 // addLoss adds the warning of a loss of quorum. losers are the nodes that stay without it.
 func (c *planCheck) addLoss(losers []string, warning problem.Problem) {
 	if losers = slices.DeleteFunc(losers, c.isTakenDown); c.undoes && len(losers) > 0 {
-		warning = warning.AsHarm(lists.SortedSet(losers)...)
+		warning = warning.AsHarm(problem.Outage, lists.SortedSet(losers)...)
 	}
 	c.found = append(c.found, warning)
 }

@@ -243,7 +243,7 @@ func (c *planCheck) warnOfUnreadNodes() {
 
 	unread := c.model.Unheard()
 	names := problem.NamesOrCount(unread)
-	c.found.AddHarm(problem.CodeSecondQuorum, unread, "",
+	c.found.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, unread, "",
 		howto.Step("Make sure that "+names+" "+text.SingularOrPlural(len(unread), "is", "are")+" powered off, or that corosync is stopped there"),
 		"cannot rule out a split brain: corosync may be running in a separate partition on %s", names)
 }

@@ -24,7 +24,7 @@ func (c *planCheck) warnOfResets() {
 	}
 
 	if reset := c.watchedBy(view.HasArmedWatchdog, starved); len(reset) > 0 {
-		c.found.AddHarm(problem.CodeFence, reset, "", howto.Step("To avoid this, stop pve-ha-lrm and pve-ha-crm there first"),
+		c.found.AddHarm(problem.Reset, problem.CodeFence, reset, "", howto.Step("To avoid this, stop pve-ha-lrm and pve-ha-crm there first"),
 			"the HA watchdog resets %s if this command leaves it without quorum", problem.OrList(reset))
 	}
 
@@ -32,7 +32,7 @@ func (c *planCheck) warnOfResets() {
 		starved = lists.AppendNew(starved, witnesses.Of(quorumcheck.IsLeftAlone).Forward().Nodes()...)
 	}
 	if reset := c.watchedBy(hasArmedSBD, starved); len(reset) > 0 {
-		c.found.AddHarm(problem.CodeFence, reset, "", howto.Step("To avoid this, stop Pacemaker there first"),
+		c.found.AddHarm(problem.Reset, problem.CodeFence, reset, "", howto.Step("To avoid this, stop Pacemaker there first"),
 			"diskless sbd resets %s if this command leaves it without quorum or without the other node", problem.OrList(reset))
 	}
 }

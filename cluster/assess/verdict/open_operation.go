@@ -124,7 +124,7 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 			ps.Warn(problem.CodeQuorum, n.Name, howto.Step("To avoid this, revert the edit first"),
 				"corosync.conf was edited and has a higher config_version; if the node starts with it, corosync may exit on %s", members[0].Name)
 			if pacemaker.Runs(members[0].Facts) {
-				ps.AddHarm(problem.CodeFence, []string{members[0].Name}, members[0].Name, howto.None,
+				ps.AddHarm(problem.Reset, problem.CodeFence, []string{members[0].Name}, members[0].Name, howto.None,
 					"if corosync exits while Pacemaker is running, the node may be fenced or reset")
 			}
 		}
@@ -204,7 +204,7 @@ func warnOfUnreadVotes(ps *problem.Problems, v *view.View, p *node.Plan, acts []
 	warn := func(losers []*view.Node, format string, args ...any) {
 		warning := problem.New(problem.Warning, problem.CodeQuorum, "", howto.None, format, args...)
 		if serving := lists.Filter(losers, func(n *view.Node) bool { return mayBeServing(v, p, n) }); len(serving) > 0 {
-			warning = warning.AsHarm(view.NamesOf(serving)...)
+			warning = warning.AsHarm(problem.Outage, view.NamesOf(serving)...)
 		}
 		*ps = append(*ps, warning)
 	}

@@ -29,7 +29,7 @@ func (j *judge) addRisks(risks []risk.Risk) {
 
 func (j *judge) addRisk(name string, r risk.Risk) {
 	p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), name, r.Remedy, "%s", r.Message)
-	j.addHarm(nil, p.AsHarm(r.Subject))
+	j.addHarm(nil, p.AsHarm(problem.Outage, r.Subject))
 	if !r.IsUnknown {
 		j.Outages[len(j.Outages)-1].failing = r.Resources
 	}
@@ -37,7 +37,7 @@ func (j *judge) addRisk(name string, r risk.Risk) {
 
 // acceptedAs returns a problem as a harm that is accepted under another code than its own.
 func acceptedAs(code problem.Code, subject string, p problem.Problem) problem.Problem {
-	p.Harm = problem.Harm(problem.AcceptWord(code, subject))
+	p.Harm, p.Kind = problem.Harm(problem.AcceptWord(code, subject)), problem.Outage
 	return p
 }
 

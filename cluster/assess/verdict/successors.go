@@ -52,7 +52,7 @@ func (j *judge) judgeMissingSuccessors() {
 		p := problem.New(problem.Error, problem.CodeNoSuccessor, "", r.Remedy,
 			"%s cannot be promoted on any other node, so its latest data may be lost: %s", r.Resource, r.Reason)
 		if !j.evidence.IsDuringRun || j.mayLackSuccessor(r.Resource) {
-			j.addHarm([]string{r.Resource}, p.AsHarm(r.Resource))
+			j.addHarm([]string{r.Resource}, p.AsHarm(problem.LostData, r.Resource))
 			continue
 		}
 
@@ -81,7 +81,7 @@ func (j *judge) refuseLaggingSuccessors() {
 
 // refuseForSuccessor adds a refusal during a run, with the words that accept the lack of a successor.
 func (j *judge) refuseForSuccessor(p problem.Problem, id string) {
-	j.Refusals = append(j.Refusals, asRefusal(p.AsHarm(id)))
+	j.Refusals = append(j.Refusals, asRefusal(p.AsHarm(problem.LostData, id)))
 }
 
 // delayForUnconfirmedSuccessors adds a delay for each successor whose promotion score cannot be trusted yet.

@@ -166,7 +166,7 @@ func (j *judge) addProblems(ps problem.Problems) {
 
 // addOutage records that the named resources or guests stay down, which needs the admin's consent.
 func (j *judge) addOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
-	j.addHarm(names, problem.New(problem.Error, code, name, remedy, format, args...).AsHarm(names...))
+	j.addHarm(names, problem.New(problem.Error, code, name, remedy, format, args...).AsHarm(problem.Outage, names...))
 }
 
 func (j *judge) addHarm(names []string, p problem.Problem) {
@@ -225,7 +225,7 @@ func (j *judge) judgeUnplaced() {
 	for _, n := range j.v.NodesIn(view.Unreadable) {
 		if slices.Contains(j.stop.Nodes, n.Name) {
 			j.addHarm(nil, problem.New(problem.Warning, problem.CodeQuorum, n.Name, howto.None,
-				"the node may be in a partition that has quorum and would lose it: %s", view.WhyUnplaced(n)).AsHarm(n.Name))
+				"the node may be in a partition that has quorum and would lose it: %s", view.WhyUnplaced(n)).AsHarm(problem.Outage, n.Name))
 		}
 	}
 }

@@ -169,7 +169,8 @@ func (f *forecaster) planNext(ctx context.Context, c *desired.Comparison) (*Plan
 		}
 		if err == nil {
 			if s.Delete.Offline {
-				p.Plan.Notes.AddHarm(problem.CodeOffline, s.Delete.Nodes, "", howto.Step("Make sure that each of these nodes is powered off"),
+				p.Plan.Notes.AddHarm(problem.SecondQuorum, problem.CodeOffline, s.Delete.Nodes, "",
+					howto.Step("Make sure that each of these nodes is powered off"),
 					"%s cannot be reached, and may still be running when removed", problem.NamesOrCount(s.Delete.Nodes))
 			}
 			p.Plan.Notes, p.Outline = withFlagsExplained(p.Plan.Notes, s), desired.OutlineOf(p.Plan, f.view)

@@ -29,7 +29,7 @@ func (r *renumbering) checkFirewall() {
 	remedy := howto.Join(howto.Step("First allow these addresses by running this on any one node",
 		howto.OnAny(strings.Join(commands, " && "))),
 		howto.Step("Also check that no firewall rule drops their traffic"))
-	r.ps.AddHarm(problem.CodeLockout, nil, "", remedy,
+	r.ps.AddHarm(problem.Outage, problem.CodeLockout, nil, "", remedy,
 		"the Proxmox VE firewall on %s would lock out %s during or after the change", problem.NamesOrCount(closed), shortList(missing))
 }
 

@@ -16,7 +16,7 @@ import (
 
 // refuse refuses an address that something depends on, unless the admin has accepted that subject.
 func (r *renumbering) refuse(subject, name string, remedy howto.Remedy, format string, args ...any) {
-	r.ps.AddHarm(problem.CodeAddressInUse, []string{subject}, name, remedy, format, args...)
+	r.ps.AddHarm(problem.Outage, problem.CodeAddressInUse, []string{subject}, name, remedy, format, args...)
 }
 
 // checkUses refuses to take the old addresses from what uses them now.

@@ -134,7 +134,7 @@ func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node, forc
 		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf("If it is only slow, omit --offline and add --connect-timeout 1m")))
 	}
 	if (isSlow || hasWorkload && !n.ShowsOtherHostKey()) && !force {
-		p = p.AsHarm(n.Name)
+		p = p.AsHarm(problem.RunsTwice, n.Name)
 	}
 	*ps = append(*ps, p)
 }

@@ -228,10 +228,12 @@ func warnOfReturnWithQuorum(ps *problem.Problems, v *view.View) {
 	switch {
 	case len(absent) == 0 || !v.QuorumModel().HasQuorumAfterColdStart(absent, false):
 	case len(absent) == 1:
-		ps.AddHarm(problem.CodeGuests, absent, absent[0], howto.Step("Keep the node powered off until you are sure that it can reach the other nodes"),
+		ps.AddHarm(problem.RunsTwice, problem.CodeGuests, absent, absent[0],
+			howto.Step("Keep the node powered off until you are sure that it can reach the other nodes"),
 			"the node has quorum on its own when it boots, and would start the same guests if it cannot reach the other nodes")
 	default:
-		ps.AddHarm(problem.CodeGuests, absent, "", howto.Step("Keep all of these nodes powered off. Later, boot one at a time, and wait for it to join"),
+		ps.AddHarm(problem.RunsTwice, problem.CodeGuests, absent, "",
+			howto.Step("Keep all of these nodes powered off. Later, boot one at a time, and wait for it to join"),
 			"%s have enough votes for a quorum of their own, and would start the same guests if they cannot reach the other nodes",
 			problem.AndList(absent))
 	}

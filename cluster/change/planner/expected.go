@@ -225,7 +225,7 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 		case view.Unreachable:
 			unreachable = append(unreachable, n.Name)
 		case view.Unreadable:
-			ps.AddHarm(problem.CodeSecondQuorum, []string{n.Name}, "",
+			ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, []string{n.Name}, "",
 				howto.Step(fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain", n.Name)),
 				"%s is up and may be in another partition: %s", n.Name, view.WhyUnplaced(n))
 		}
@@ -233,7 +233,7 @@ func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
 
 	if len(unreachable) > 0 {
 		names := problem.NamesOrCount(unreachable)
-		ps.AddHarm(problem.CodeSecondQuorum, unreachable, "",
+		ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, unreachable, "",
 			howto.Step("To avoid a split brain, make sure that no separate cluster is running on "+names),
 			"quorum will no longer require the votes of %s, which cannot be reached", names)
 	}

@@ -214,7 +214,7 @@ func (r *rollout) noteUnprotected(absent []*view.Node, obstacle string) {
 
 		remedy := howto.Join(advice.HowToReach(v, n, howto.Step("Bring the node back online first")),
 			howto.Say("If you continue without it, update it later as follows."), later)
-		r.plan.Notes.AddHarm(problem.CodeOwed, []string{n.Name}, n.Name, remedy,
+		r.plan.Notes.AddHarm(problem.Outage, problem.CodeOwed, []string{n.Name}, n.Name, remedy,
 			"%s, and cannot be locked out (%s)%s", describeMiss(v, n), obstacle, text.OrNothing("; ", danger))
 	}
 

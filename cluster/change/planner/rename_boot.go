@@ -32,7 +32,7 @@ func (r *renaming) checkBoot() {
 	}
 
 	if strings.Contains(string(r.survey.Hosts[r.n.Name]), "# --- BEGIN PVE ---") && r.changesHostname() {
-		r.problems.AddHarm(problem.CodeNameAtBoot, []string{"container"}, r.n.Name,
+		r.problems.AddHarm(problem.Outage, problem.CodeNameAtBoot, []string{"container"}, r.n.Name,
 			howto.Join(
 				howto.Step("First change the container's host name on the Proxmox VE host",
 					howto.Manual("pct set ID --hostname "+r.hostname())),
@@ -69,7 +69,7 @@ func (r *renaming) checkVolumeGroups() {
 			return d.Type == "LVM-activate" && cib.Parameter(d.ID, "vgname") == words[0]
 		}
 		if len(words) == 2 && words[1] == old && !slices.ContainsFunc(cib.Definitions, takesOver) {
-			r.problems.AddHarm(problem.CodeNameInUse, []string{words[0]}, r.n.Name,
+			r.problems.AddHarm(problem.Outage, problem.CodeNameInUse, []string{words[0]}, r.n.Name,
 				howto.Step(fmt.Sprintf("Add extra_system_ids = [%q] to the local section of /etc/lvm/lvmlocal.conf", old)),
 				"volume group %s has the system ID %s, so LVM would ignore it after the host name changes", words[0], old)
 		}

@@ -51,7 +51,7 @@ func (r *renaming) checkResources(cib crm.Renaming) {
 	for _, element := range cib.Unsure {
 		id, isLevel := strings.CutPrefix(element, "fencing-level ")
 		if isLevel && isRenamed {
-			r.problems.AddHarm(problem.CodeNameInUse, []string{id}, "",
+			r.problems.AddHarm(problem.Outage, problem.CodeNameInUse, []string{id}, "",
 				howto.Step("Change the level's target-pattern first, so that it matches both names or neither"),
 				"fencing level %s matches only one of the names %s and %s", id, r.from, r.to)
 			drop(element)
@@ -110,7 +110,7 @@ func (r *renaming) refuseParameters(d crm.Definition, settings []search.Setting,
 		remedy = r.galeraSteps(d, settings, lost)
 	}
 
-	r.problems.AddHarm(problem.CodeNameInUse, []string{d.ID}, "", remedy,
+	r.problems.AddHarm(problem.Outage, problem.CodeNameInUse, []string{d.ID}, "", remedy,
 		format, d.ID, settings[0].Words()[0], problem.AndList(names))
 }
 
@@ -182,7 +182,7 @@ func (r *renaming) checkPAF(d crm.Definition) {
 	dropBan := howto.Step("Remove the temporary constraint",
 		view.CommandOnNode(r.peer(), "cibadmin --delete -X "+doubleQuoted(constraint+"/>")))
 	steps := r.stepsAround(howto.Join(addBan, edit), dropBan)
-	r.problems.AddHarm(problem.CodeNameInUse, []string{d.ID}, r.n.Name, stepList(steps),
+	r.problems.AddHarm(problem.Reset, problem.CodeNameInUse, []string{d.ID}, r.n.Name, stepList(steps),
 		"resource %s would fail to stop and the node would be fenced: PostgreSQL's application_name must match the node name",
 		d.ID)
 }

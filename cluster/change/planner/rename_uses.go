@@ -41,7 +41,7 @@ func (r *renaming) checkFiles() {
 	}
 
 	for _, f := range search.ByFile(breaking) {
-		r.problems.AddHarm(problem.CodeNameInUse, []string{f[0].Path}, "", r.remedyForFile(f[0]),
+		r.problems.AddHarm(problem.Outage, problem.CodeNameInUse, []string{f[0].Path}, "", r.remedyForFile(f[0]),
 			"%s contains the name %s, and %s depends on this file", f, problem.AndList(f.Words()), f.Dependent())
 	}
 

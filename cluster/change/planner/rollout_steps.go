@@ -67,7 +67,7 @@ func hasSameVotes(a, b corosyncconf.Config, members []node.Member) bool {
 // checkSplitReload marks the harm of a reload that no smaller steps have made safe from a split.
 func (r *rollout) checkSplitReload(conf *corosyncconf.File) {
 	if r.movesMajority(conf) && !r.plan.Notes.HasCode(problem.CodeSecondQuorum, "") {
-		r.plan.Notes.AddHarm(problem.CodeSecondQuorum, []string{"reload"}, "",
+		r.plan.Notes.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, []string{"reload"}, "",
 			howto.Step("Make sure that the cluster network is stable", howto.Tool("check")),
 			"if the network splits during the reload, one side can have quorum by the old votes and the other by the new ones (split brain)")
 	}

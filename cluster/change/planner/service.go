@@ -374,7 +374,7 @@ func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 			losers = lists.Without(losers, stopping)
 		}
 		if len(losers) > 0 {
-			warning = warning.AsHarm(losers...)
+			warning = warning.AsHarm(problem.Outage, losers...)
 		}
 		*ps = append(*ps, warning)
 	}

@@ -303,9 +303,9 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, before corosyncconf.
 	case risk == RiskLastReset && isRemoval && c.force: // --force is consent to this
 	case risk == RiskLastReset && isRemoval:
 		p.SetRemedy(beforeRemoval)
-		p = p.AsHarm()
+		p = p.AsHarm(problem.Reset)
 	case shrinks && slices.Contains([]VoteRisk{RiskHAReset, RiskLastReset, RiskWinnerNeeded}, risk):
-		p = p.AsHarm()
+		p = p.AsHarm(problem.Reset)
 	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
 		p.Severity = problem.Error
 		p.SetRemedy(howto.Join(disableTwoNode, beforeRemoval))
@@ -328,7 +328,7 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, before corosyncconf.
 		p.SetRemedy(WhileAlone(c.view, survivor, missing))
 		if losesDevice { // nobody has asked for two_node, and it outlasts the absence of the other node
 			p.Code = problem.CodeSecondQuorum
-			p = p.AsHarm(missing.Label())
+			p = p.AsHarm(problem.SecondQuorum, missing.Label())
 		}
 	}
 	return p

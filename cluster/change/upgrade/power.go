@@ -92,7 +92,8 @@ func warnOfStrandedHAGuests(ps *problem.Problems, v *view.View, names []string, 
 	for _, name := range names {
 		mayBeOfHA := func(id string) bool { return !isKnown || slices.Contains(ha.GuestIDs(state.GuestsOn(name)), id) }
 		if ids := lists.Filter(surveys[name].Guests, mayBeOfHA); len(ids) > 0 {
-			ps.AddHarm(problem.CodeGuests, ids, name, howto.If("To let the guests migrate, start the cluster first", howto.Tool("start", "--all")),
+			ps.AddHarm(problem.Outage, problem.CodeGuests, ids, name,
+				howto.If("To let the guests migrate, start the cluster first", howto.Tool("start", "--all")),
 				"HA cannot move guests without quorum, so %s will go down with the node", problem.AndList(ids))
 		}
 	}

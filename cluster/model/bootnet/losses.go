@@ -88,7 +88,7 @@ func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr
 func (c Config) Refuse(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
 		if l.IsCertain {
-			ps.AddHarm(problem.CodeAddressAtBoot, []string{n.Name}, n.Name, l.remedy(), "%s", l.Message)
+			ps.AddHarm(problem.Outage, problem.CodeAddressAtBoot, []string{n.Name}, n.Name, l.remedy(), "%s", l.Message)
 		} else {
 			ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 		}

@@ -111,7 +111,7 @@ func (b Boot) checkCloudInit(news string) {
 		advice, commands = "Update the instance's user data and reboot, or disable cloud-init", []string{disable}
 	}
 	if len(effects) > 0 {
-		b.Problems.AddHarm(problem.CodeNameAtBoot, []string{"cloud-init"}, b.Node.Name,
+		b.Problems.AddHarm(problem.Outage, problem.CodeNameAtBoot, []string{"cloud-init"}, b.Node.Name,
 			howto.Step(advice, view.CommandOnNode(b.Node, strings.Join(commands, " && "))),
 			"at the next boot, cloud-init may %s", problem.AndList(effects))
 	}
@@ -157,7 +157,7 @@ func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []se
 		}
 		reported = append(reported, l.Path)
 		refused = append(refused, l)
-		b.Problems.AddHarm(problem.CodeNameAtBoot, []string{l.Path}, b.Node.Name, howto.Say(remedy), message, l.Path)
+		b.Problems.AddHarm(problem.Outage, problem.CodeNameAtBoot, []string{l.Path}, b.Node.Name, howto.Say(remedy), message, l.Path)
 	}
 	return refused
 }

@@ -91,7 +91,8 @@ func (r Result) CheckComplete(ps *problem.Problems) {
 
 // RefuseFailure refuses a change because a tool that looks for its consequences has failed on a node.
 func RefuseFailure(ps *problem.Problems, name string, err error) {
-	ps.AddHarm(problem.CodeSearchFailed, []string{name}, name, howto.Step("Fix the error, or increase --tool-timeout if the node is slow"),
+	ps.AddHarm(problem.Outage, problem.CodeSearchFailed, []string{name}, name,
+		howto.Step("Fix the error, or increase --tool-timeout if the node is slow"),
 		"cannot check whether the change would break anything on the node: %v", err)
 }
 

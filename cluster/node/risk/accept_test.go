@@ -17,7 +17,7 @@ func TestAWordCoversItsCodeOrOneSubject(t *testing.T) {
 		"name-in-use:vm,name-in-use:,typo,typo": {2, 3},
 	} {
 		l := risk.NewAccepted(words)
-		harm := problem.Problem{Code: problem.CodeNameInUse}.AsHarm("vm:100", "a,b").Harm
+		harm := problem.Problem{Code: problem.CodeNameInUse}.AsHarm(problem.Outage, "vm:100", "a,b").Harm
 		if missing := l.Missing(harm); len(missing) != want.missing || len(l.Unused()) != want.unused {
 			t.Errorf("%q: got %v, and %v", words, missing, l.Unused())
 		}

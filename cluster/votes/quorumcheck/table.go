@@ -64,7 +64,7 @@ func LoneStartWarning(starts []LoneStart, remedy howto.Remedy) problem.Problem {
 	names = lists.SortedSet(names)
 	return problem.New(problem.Warning, problem.CodeSecondQuorum, "", remedy,
 		"when corosync starts on %s, it has quorum before it has joined another node, "+
-			"which causes a split brain if the cluster network is down", problem.AndList(names)).AsHarm(names...)
+			"which causes a split brain if the cluster network is down", problem.AndList(names)).AsHarm(problem.SecondQuorum, names...)
 }
 
 // LoneStart is a node that has quorum as soon as it starts, and a node of the partition that has it too.

@@ -162,7 +162,7 @@ func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, cha
 		}
 		ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(risk.Subject, risk.Node)...))
 		remedy := howto.Join(risk.Remedy, howto.Or("Alternatively, ban "+risk.Subject+" from "+risk.Node, ban))
-		ps.AddHarm(risk.AcceptCode(), []string{risk.Subject}, "", remedy,
+		ps.AddHarm(problem.Outage, risk.AcceptCode(), []string{risk.Subject}, "", remedy,
 			"Pacemaker would move %s to %s, but %s", risk.Subject, risk.Node, risk.Message)
 	}
 	return ps

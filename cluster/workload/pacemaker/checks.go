@@ -79,7 +79,7 @@ func CheckQuorumLoss(ps *problem.Problems, n *view.Node) {
 // Its resources have kept running, and nobody can list them.
 func WarnOfLostCorosync(ps *problem.Problems, n *view.Node) {
 	if Runs(n.Facts) || n.Facts.HasLeftResources && n.Facts.HasStoredResources {
-		ps.AddHarm(problem.CodePacemaker, []string{n.Name}, n.Name,
+		ps.AddHarm(problem.Outage, problem.CodePacemaker, []string{n.Name}, n.Name,
 			howto.If("To keep the resources running, start all nodes together", howto.Tool("start", "--all")),
 			"Pacemaker has lost corosync, so resources may still be running on the node; a start without quorum would stop them")
 	}
@@ -88,7 +88,7 @@ func WarnOfLostCorosync(ps *problem.Problems, n *view.Node) {
 // CheckStop accepts an orderly stop of Pacemaker, unless resources cannot stop.
 func CheckStop(ps *problem.Problems, n *view.Node) {
 	if n.Facts.Fencing == node.FencingUnknown && view.IsActive(n) {
-		ps.AddHarm(problem.CodePacemaker, []string{n.Name}, n.Name, howto.Say(howToAsk),
+		ps.AddHarm(problem.Outage, problem.CodePacemaker, []string{n.Name}, n.Name, howto.Say(howToAsk),
 			"cannot get Pacemaker status, so the effect on the node's resources is unknown")
 	}
 	if blocked := resourcesOn(n, func(r crm.Resource) bool { return r.Blocked && r.Failed }); len(blocked) > 0 {
@@ -193,19 +193,20 @@ func warnOfUnseen(ps *problem.Problems, v *view.View, missing []string) {
 		}
 	}
 	if len(up) > 0 {
-		ps.AddHarm(problem.CodeFence, up, "", advice.HowToBringBack(v, up...),
+		ps.AddHarm(problem.Reset, problem.CodeFence, up, "", advice.HowToBringBack(v, up...),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, unless Pacemaker there has joined by then "+
 				"(startup-fencing); resources may still be running there",
 			problem.AndList(up))
 	}
 	if len(stopped) > 0 {
-		ps.AddHarm(problem.CodeFence, stopped, "", howto.If("To avoid this, start all nodes together", howto.Tool("start", "--all")),
+		ps.AddHarm(problem.Reset, problem.CodeFence, stopped, "",
+			howto.If("To avoid this, start all nodes together", howto.Tool("start", "--all")),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum, because it cannot tell what is running on "+
 				"a node that has not joined (startup-fencing)",
 			problem.AndList(stopped))
 	}
 	if len(silent) > 0 {
-		ps.AddHarm(problem.CodeFence, silent, "",
+		ps.AddHarm(problem.Reset, problem.CodeFence, silent, "",
 			howto.Step("Before you continue, make sure that you have powered off "+problem.AndList(silent)),
 			"if fencing is enabled, Pacemaker will fence %s as soon as it has quorum (startup-fencing); "+
 				"a node that is unreachable over the network may still be running",

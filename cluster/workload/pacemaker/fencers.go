@@ -71,7 +71,7 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 // WarnOfNewClusterName warns that what uses dlm has the name of the cluster on its disks.
 func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 	if len(activeMembersWith(v, usesDLM)) > 0 {
-		ps.AddHarm(problem.CodeResource, []string{"dlm"}, "",
+		ps.AddHarm(problem.Outage, problem.CodeResource, []string{"dlm"}, "",
 			howto.Join(howto.Step("First stop all GFS2 and OCFS2 file systems and shared volume groups"),
 				howto.Step("Then change the cluster name stored on their disks to "+name),
 				howto.Step("For GFS2, see the locktable option in tunegfs2(8)")),

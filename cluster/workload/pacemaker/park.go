@@ -31,7 +31,8 @@ func CheckPark(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 	names := view.NamesOf(nodes)
 	if !CanChangeCIB(v, names) {
 		if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.CIB }) && !node.IsFencingDisabled(v.ReachedFacts()) {
-			ps.AddHarm(problem.CodeFence, names, "", howto.If("To avoid this, start the cluster first", howto.Tool("start", "--all", "--wait")),
+			ps.AddHarm(problem.Reset, problem.CodeFence, names, "",
+				howto.If("To avoid this, start the cluster first", howto.Tool("start", "--all", "--wait")),
 				"cannot update the CIB because Pacemaker is not running on any other node; "+
 					"if fencing is enabled, Pacemaker will fence %s on startup",
 				problem.AndList(names))

@@ -50,7 +50,8 @@ func warnOfLateStarters(ps *problem.Problems, v *view.View, witnesses quorumchec
 	}
 
 	for _, name := range UnseenNodes(v, late) {
-		ps.AddHarm(problem.CodeFenced, []string{name}, name, howto.Step("To avoid this, start this node first", howto.Tool("start", name)),
+		ps.AddHarm(problem.Reset, problem.CodeFenced, []string{name}, name,
+			howto.Step("To avoid this, start this node first", howto.Tool("start", name)),
 			"the node is unclean, so Pacemaker may fence it if the other nodes bring quorum before it has joined")
 	}
 }

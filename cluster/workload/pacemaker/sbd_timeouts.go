@@ -74,7 +74,7 @@ func checkWatchdogTimeout(
 		return
 	}
 	enough := wholeSeconds(max(failover/2, longest))
-	ps.AddHarm(problem.CodeSBDTimeout, nil, "",
+	ps.AddHarm(problem.Reset, problem.CodeSBDTimeout, nil, "",
 		howto.Join(howto.Step("Reduce totem.token or totem.token_coefficient"),
 			howto.Or(fmt.Sprintf("Alternatively, increase the cluster property %s to at least %d, "+
 				"then set SBD_WATCHDOG_TIMEOUT to %d on all nodes and restart them", WatchdogProperty(f), 2*enough, enough))),

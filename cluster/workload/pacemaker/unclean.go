@@ -112,10 +112,10 @@ func CheckStartFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 	precaution := "reboot " + f.target + " if it has not booted since it failed, so that none of its resources is still running"
 	switch f.stage {
 	case fencingAwaitsQuorum:
-		ps.AddHarm(problem.CodeFenced, []string{n.Name}, n.Name, f.howToConfirm("To avoid this, "+precaution),
+		ps.AddHarm(problem.Reset, problem.CodeFenced, []string{n.Name}, n.Name, f.howToConfirm("To avoid this, "+precaution),
 			"the node is unclean, so Pacemaker may fence it as soon as the cluster has quorum")
 	case fencingFailed:
-		ps.AddHarm(problem.CodeFenced, []string{n.Name}, n.Name, f.howToConfirm("To avoid this, "+precaution),
+		ps.AddHarm(problem.Reset, problem.CodeFenced, []string{n.Name}, n.Name, f.howToConfirm("To avoid this, "+precaution),
 			"the node is unclean and fencing has failed; Pacemaker may try again until the node has joined")
 	case fencingNotDue, fencingDue, fencingPending:
 		f.refuse(ps, n.Name, precaution)

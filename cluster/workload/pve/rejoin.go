@@ -145,7 +145,7 @@ func checkAgainstCluster(
 				"the node would lose the configuration of %s, because the cluster's /etc/pve would replace its own",
 				problem.AndList(c.guestsAtRisk()))
 		case c.leads && c.differs:
-			ps.AddHarm(problem.CodeDiverged, []string{n.Name}, n.Name, remedy,
+			ps.AddHarm(problem.LostData, problem.CodeDiverged, []string{n.Name}, n.Name, remedy,
 				"the node's /etc/pve has later changes than the cluster's, and will replace it on all nodes")
 		case !c.leads && len(c.ownChanges.Files) > 0:
 			addLostFiles(&ps, n, "the cluster's", c.ownChanges.Files)
@@ -187,7 +187,7 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 		}
 	}
 	if len(restored) > 0 && ps.Err() == nil {
-		ps.AddHarm(problem.CodeDiverged, []string{leader.Name}, leader.Name, howToChooseSide(),
+		ps.AddHarm(problem.LostData, problem.CodeDiverged, []string{leader.Name}, leader.Name, howToChooseSide(),
 			"the node's /etc/pve will replace copies that were modified separately, and may bring back files that were deleted there: %s",
 			text.PrintableLine(problem.AndList(lists.SortedSet(restored))))
 	}
@@ -198,13 +198,15 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 func addUncompared(ps *problem.Problems, n *view.Node, err error, isOwnUnusable bool) {
 	isHarmless := isOwnUnusable && !n.Facts.PVE.Mounted
 	if !isHarmless && !errors.Is(err, remote.ErrNotConnected) {
-		ps.AddHarm(problem.CodeDiverged, []string{n.Name}, n.Name, howto.Step("Check that sqlite3 is installed and that /run has free space"),
+		ps.AddHarm(problem.LostData, problem.CodeDiverged, []string{n.Name}, n.Name,
+			howto.Step("Check that sqlite3 is installed and that /run has free space"),
 			"cannot tell whether the node's /etc/pve would replace the cluster's, or has guests that it would lose: %v", err)
 	}
 }
 
 func addLostFiles(ps *problem.Problems, n *view.Node, winner string, files []string) {
-	ps.AddHarm(problem.CodeOwnSettings, []string{n.Name}, n.Name, howto.Step("Copy the files that you need out of /etc/pve on the node first"),
+	ps.AddHarm(problem.LostData, problem.CodeOwnSettings, []string{n.Name}, n.Name,
+		howto.Step("Copy the files that you need out of /etc/pve on the node first"),
 		"the node's /etc/pve will be replaced with %s, so its changes to these files will be lost: %s",
 		winner, text.PrintableLine(problem.AndList(files)))
 }

@@ -162,7 +162,7 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 			"/etc/pve/nodes/%s already exists; the node will take over the guests, keys, settings and firewall rules in that directory", to)
 	}
 	if hasFirewall && len(guest.FilesOn(shared, from)) > 0 { // read_local_vm_config in Firewall.pm
-		ps.AddHarm(problem.CodeGuests, []string{"firewall"}, n.Name,
+		ps.AddHarm(problem.ExposedAccess, problem.CodeGuests, []string{"firewall"}, n.Name,
 			howto.If("To avoid this, drain the node first", howto.Tool("drain", n.Name)),
 			"guest firewall rules may be inactive during the rename, until the node has its new host name")
 	}

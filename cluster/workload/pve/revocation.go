@@ -106,7 +106,7 @@ func (keys rootKeys) candidatesFor(v *view.View, from *node.PVE, name string) (c
 }
 
 func warnOfSharedKey(ps *problem.Problems, name string) {
-	ps.AddHarm(problem.CodeLogin, []string{name}, name,
+	ps.AddHarm(problem.ExposedAccess, problem.CodeLogin, []string{name}, name,
 		howto.Step("Give the node a key of its own first",
 			howto.On(name, "rm /root/.ssh/id_rsa /root/.ssh/id_rsa.pub && pvecm updatecerts")),
 		"the node will keep its root access, because another node logs in with the same SSH key")
@@ -126,7 +126,7 @@ func PlanRevocation(v *view.View, p *node.Plan, leaving []string, isQuorate, for
 				howto.Step("Revoke its key as soon as /etc/pve is writable", howto.Tool("delnode", "--purge", name)),
 				"the node will keep its root access to the cluster, because /etc/pve cannot be changed")
 			if !force {
-				note = note.AsHarm(name)
+				note = note.AsHarm(problem.ExposedAccess, name)
 			}
 			p.Notes = append(p.Notes, note)
 		}
@@ -138,7 +138,7 @@ func PlanRevocation(v *view.View, p *node.Plan, leaving []string, isQuorate, for
 		if keys.isSharedKey(cluster, name, leaving) {
 			warnOfSharedKey(&p.Notes, name)
 		} else if comments := keys.candidatesFor(v, cluster, name); len(comments) > 0 && !v.Node(name).IsRead() {
-			p.Notes.AddHarm(problem.CodeLogin, []string{name}, name,
+			p.Notes.AddHarm(problem.ExposedAccess, problem.CodeLogin, []string{name}, name,
 				howto.If("If one of them is the node's key, remove it from /etc/pve/"+node.PVEAuthorizedKeys),
 				"the node may keep its root access: no authorized key has its name, and these belong to no node: %s", problem.AndList(comments))
 		}
@@ -166,7 +166,7 @@ func (s Sides) RevocationSteps(p *node.Plan) []node.Step {
 		}
 		clones = append(clones, lists.Filter(others, func(name string) bool { return keys.isSharedKey(from, name, others) })...)
 		if from.Files == nil && len(others) > 0 {
-			p.Notes.AddHarm(problem.CodeLogin, []string{own.on.Name}, own.on.Name,
+			p.Notes.AddHarm(problem.ExposedAccess, problem.CodeLogin, []string{own.on.Name}, own.on.Name,
 				howto.Step("Afterwards, remove their keys from /etc/pve/"+node.PVEAuthorizedKeys+" on the node"),
 				"the other nodes will keep their root access to this node, because its /etc/pve cannot be read")
 		}

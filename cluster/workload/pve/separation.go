@@ -210,7 +210,7 @@ func (s Sides) WarnOfDuplicates(ps *problem.Problems) {
 	owners := s.owners()
 	for _, file := range slices.Sorted(maps.Keys(owners)) {
 		if len(owners[file]) > 1 {
-			ps.AddHarm(problem.CodeGuests, []string{pveconf.GuestIDOf(file)}, "",
+			ps.AddHarm(problem.RunsTwice, problem.CodeGuests, []string{pveconf.GuestIDOf(file)}, "",
 				howto.Step("If it is the same guest, run it on one side only, and move the other side's file out of /etc/pve"),
 				"%s will remain on more than one side, because the copies of /etc/pve on %s disagree about its node",
 				pveconf.GuestIDOf(file), problem.AndList(owners[file]))

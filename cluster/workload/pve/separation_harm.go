@@ -26,7 +26,7 @@ func (s Sides) WarnOfHarm(ctx context.Context, ps *problem.Problems, nodes map[s
 	}
 	for _, own := range s.sides {
 		if ids, storage := own.unreadGuests(site), s.lostStorage(own); len(ids) > 0 && len(storage) > 0 {
-			ps.AddHarm(problem.CodeGuests, ids, own.on.Name, howto.Step("Check that these guests have no volumes on that storage"),
+			ps.AddHarm(problem.Outage, problem.CodeGuests, ids, own.on.Name, howto.Step("Check that these guests have no volumes on that storage"),
 				"cannot determine whether %s can start without the shared storage %s, which will be disabled",
 				problem.AndList(ids), problem.AndList(storage))
 		}

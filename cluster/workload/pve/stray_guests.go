@@ -116,7 +116,7 @@ func (l *Leftovers) WarnOfStranded(ps *problem.Problems, v *view.View) {
 		}
 		if len(ids) > 0 {
 			slices.SortFunc(ids, pveconf.CompareGuestIDs)
-			ps.AddHarm(problem.CodeGuests, ids, name, l.howToVacate(v, name, ids),
+			ps.AddHarm(problem.Outage, problem.CodeGuests, ids, name, l.howToVacate(v, name, ids),
 				"the cluster will no longer be able to start, stop or migrate the guests left on this node: %s", problem.AndList(ids))
 		}
 	}

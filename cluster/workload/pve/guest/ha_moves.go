@@ -54,7 +54,7 @@ func (s *Site) checkReplicasOfHA(ps *problem.Problems, g risk.Guest, choices []s
 		return
 	}
 	holders := problem.AndList(append([]string{g.From}, s.ReplicasOf(g.ID)...))
-	ps.AddHarm(problem.CodeNoReplica, []string{g.ID}, g.From,
+	ps.AddHarm(problem.LostData, problem.CodeNoReplica, []string{g.ID}, g.From,
 		howto.Step(fmt.Sprintf("Replicate the guest to every possible target, or restrict it to %s with a strict HA rule or group", holders)),
 		"HA may move %s to %s, where the guest has no replica; this can break replication", g.ID, problem.OrList(without))
 }

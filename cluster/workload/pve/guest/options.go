@@ -69,7 +69,7 @@ func (s *Site) CheckGuestOptions(stop risk.Stop) (refusals problem.Problems) {
 // checkTargetsOfHA refuses to let HA choose a node that --to leaves out.
 func (s *Site) checkTargetsOfHA(ps *problem.Problems, g risk.Guest, choices, to []string) {
 	if others := lists.Without(choices, s.v.Named(to)); len(to) > 0 && len(others) > 0 {
-		ps.AddHarm(problem.CodeHAGuest, []string{g.ID}, g.From, howto.Step("Use ha-manager migrate to move the guest first"),
+		ps.AddHarm(problem.Outage, problem.CodeHAGuest, []string{g.ID}, g.From, howto.Step("Use ha-manager migrate to move the guest first"),
 			"HA ignores --to and may migrate %s to %s", g.ID, problem.OrList(others))
 	}
 }

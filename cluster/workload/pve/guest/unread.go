@@ -51,7 +51,8 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 		}
 	}
 	if len(changingVendor) > 0 {
-		warnings.AddHarm(problem.CodeGuests, []string{"cpu-vendor"}, "", howto.Step("Test the migration with a non-critical guest first"),
+		warnings.AddHarm(problem.Outage, problem.CodeGuests, []string{"cpu-vendor"}, "",
+			howto.Step("Test the migration with a non-critical guest first"),
 			"%s may be migrated to a CPU from a different vendor, which Proxmox VE does not guarantee to work", text.ShortList(changingVendor))
 	}
 	return risks, warnings

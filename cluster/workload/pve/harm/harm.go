@@ -175,23 +175,23 @@ func Report(ps *problem.Problems, found []BrokenRule) {
 
 		switch h := group[0]; h.kind {
 		case uncovered:
-			ps.AddHarm(problem.CodeGuestBackups, ids, "",
+			ps.AddHarm(problem.LostData, problem.CodeGuestBackups, ids, "",
 				howto.Step("Let a backup job and its storage cover these guests wherever they run"),
 				"no backup job will cover %s on %s%s", guests, h.where, h.When)
 		case prunedMore:
-			ps.AddHarm(problem.CodeGuestBackups, ids, "",
+			ps.AddHarm(problem.LostData, problem.CodeGuestBackups, ids, "",
 				howto.Step("Set the retention in the job itself, or exclude these guests from it"),
 				"backup job %s may prune the backups of %s with another retention than before (%s)", h.where, guests, h.who)
 		case guestExposed:
-			ps.AddHarm(problem.CodeGuestRights, ids, "",
+			ps.AddHarm(problem.ExposedAccess, problem.CodeGuestRights, ids, "",
 				howto.If("To prevent that, narrow their permissions first (see pveum acl list)"),
 				"%s will gain rights to %s", h.who, guests)
 		case disksExposed:
-			ps.AddHarm(problem.CodeGuestRights, ids, "",
+			ps.AddHarm(problem.ExposedAccess, problem.CodeGuestRights, ids, "",
 				howto.If("To prevent that, first remove their roles on the storage (see pveum acl list)"),
 				"%s will be able to attach and delete the disks of %s on storage %s", h.who, guests, h.where)
 		case unstartable:
-			ps.AddHarm(problem.CodeGuests, ids, "",
+			ps.AddHarm(problem.Outage, problem.CodeGuests, ids, "",
 				howto.Step("First move the volumes of these guests to storage that stays on their node"),
 				"%s will lack storage %s on %s%s", guests, h.where, h.who, h.When)
 		}

@@ -69,7 +69,7 @@ func (t *transfer) addAccess() {
 			problem.AndList(a.narrowed))
 	}
 	if len(a.notNarrowed) > 0 {
-		t.addHarm(problem.CodeGuestRights, a.notNarrowed,
+		t.addHarm(problem.ExposedAccess, problem.CodeGuestRights, a.notNarrowed,
 			howto.If("If they need only the disks of their own guests, remove Datastore.Allocate and Permissions.Modify from those roles"),
 			"%s will keep custom roles that control all volumes of a storage, including those of guests that use it later",
 			problem.AndList(a.notNarrowed))

@@ -134,7 +134,7 @@ const howToRecreate = "Recreate any settings you need from the copy in " + CopyD
 func (d Databases) WarnOfLosses(ps *problem.Problems, machines []*node.Facts) {
 	for _, f := range machines {
 		if err := d.unread[f.Node]; err != nil {
-			ps.AddHarm(problem.CodeOwnSettings, []string{f.Node}, f.Node, howto.Say(howToRecreate),
+			ps.AddHarm(problem.LostData, problem.CodeOwnSettings, []string{f.Node}, f.Node, howto.Say(howToRecreate),
 				"the node's /etc/pve will be replaced with the cluster's; cannot determine which settings will be lost: %v", err)
 		} else if own, wasRead := d.own[f.Node]; wasRead {
 			warnOfLost(ps, f, own.MissingFrom(d.cluster, f.Hostname))
@@ -144,7 +144,7 @@ func (d Databases) WarnOfLosses(ps *problem.Problems, machines []*node.Facts) {
 
 func warnOfLost(ps *problem.Problems, f *node.Facts, lost pmxcfs.Settings) {
 	if len(lost) > 0 {
-		ps.AddHarm(problem.CodeOwnSettings, []string{f.Node}, f.Node, howto.Say(howToRecreate),
+		ps.AddHarm(problem.LostData, problem.CodeOwnSettings, []string{f.Node}, f.Node, howto.Say(howToRecreate),
 			"the node's /etc/pve will be replaced with the cluster's, so these settings will be lost: %s", lost)
 	}
 }

@@ -49,7 +49,7 @@ func (t *transfer) checkFirewall() {
 	case own.IsEnabled():
 		t.warn(howto.None, "the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
 	case theirs.IsEnabled():
-		t.addHarm(problem.CodeGuests, enabled, howto.Step("Review the guest firewall rules first"),
+		t.addHarm(problem.Outage, problem.CodeGuests, enabled, howto.Step("Review the guest firewall rules first"),
 			"the firewall is enabled in the cluster, so the rules for %s will take effect, and may block traffic that passes now", guests)
 	}
 }

@@ -308,7 +308,8 @@ func (t *transfer) checkBackupReaders(g pveconf.GuestFile, newID string) {
 		return hasRights(g.Number) && !hasRights(newID)
 	})
 	if len(readers) > 0 {
-		t.addHarm(problem.CodeGuestRights, []string{g.ID}, howto.Step("First move those backups to a storage that these users cannot read"),
+		t.addHarm(problem.ExposedAccess, problem.CodeGuestRights, []string{g.ID},
+			howto.Step("First move those backups to a storage that these users cannot read"),
 			"%s may be able to restore the existing backups of %s, which keep the ID of another guest", problem.AndList(readers), g.ID)
 	}
 }

@@ -109,7 +109,7 @@ func (t *transfer) checkCronJobs() {
 		switch {
 		case !isForAllGuests || len(t.guests) == 0:
 		case strings.Contains(s.Content, "--node"):
-			t.addHarm(problem.CodeGuestBackups, t.guestIDs(), recreate,
+			t.addHarm(problem.LostData, problem.CodeGuestBackups, t.guestIDs(), recreate,
 				"the cluster's backup job %s will cover guests that move to its node, and might prune their backups", s.Name)
 		default:
 			t.refuse(recreate, "the cluster's backup job %s would cover the node's guests, and might prune their backups", s.Name)

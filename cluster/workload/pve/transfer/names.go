@@ -174,7 +174,7 @@ func (t *transfer) checkSecondName(own pveconf.Entry) {
 			}
 			t.refuse(remedy, "the node's storage %s is the same as the cluster's storage %s, but cannot take that name: %s", own.ID, theirs.ID, obstacle)
 		case own.MayBeSamePlace(theirs):
-			t.addHarm(problem.CodeGuests, []string{own.ID},
+			t.addHarm(problem.LostData, problem.CodeGuests, []string{own.ID},
 				howto.If("If both are the same server, first give the node's storage the cluster's server or portal"),
 				"storage %s differs from the cluster's storage %s only in its server or portal; two names for one storage can cause the loss of disks",
 				own.ID, theirs.ID)

@@ -61,7 +61,7 @@ func (r releases) checkMix(ps *problem.Problems, joining []*node.Facts, storage 
 
 		theirs := cluster[others[0]].Major
 		if hasChains && min(own, theirs) < 9 {
-			ps.AddHarm(problem.CodeVersion, []string{f.Node}, f.Node, remedy,
+			ps.AddHarm(problem.LostData, problem.CodeVersion, []string{f.Node}, f.Node, remedy,
 				"the node runs Proxmox VE %d and %s runs %d; when the older one rewrites storage.cfg, it drops %s, and guests lose their snapshots",
 				own, others[0], theirs, chains)
 			continue
@@ -105,7 +105,8 @@ func (r releases) checkKnowsNarrowTypes(ps *problem.Problems, name string, stora
 	if r[name].Major == 0 {
 		runs = "runs an unknown version of Proxmox VE"
 	}
-	ps.AddHarm(problem.CodeVersion, []string{name}, name, howto.Step("Make sure that the node is online and runs "+needed.String()+" or later"),
+	ps.AddHarm(problem.LostData, problem.CodeVersion, []string{name}, name,
+		howto.Step("Make sure that the node is online and runs "+needed.String()+" or later"),
 		"the node %s; versions before %s reset the content types of storage %s to the defaults for the whole cluster",
 		runs, needed, problem.AndList(storage))
 }

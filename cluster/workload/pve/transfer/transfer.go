@@ -274,7 +274,7 @@ func (t *transfer) checkBorrowedDisks() {
 			t.refuse(remedy, "%s uses volume %s, which would be deleted along with %s", user, volume, owner)
 			return
 		}
-		t.addHarm(problem.CodeGuests, []string{volume}, remedy,
+		t.addHarm(problem.LostData, problem.CodeGuests, []string{volume}, remedy,
 			"%s uses volume %s, which could be deleted along with %s once both are on the same node", user, volume, owner)
 	}
 	theirs, own := t.cluster.Guests(), t.own.Guests()
@@ -385,8 +385,8 @@ func (t *transfer) warn(remedy howto.Remedy, format string, args ...any) {
 	t.ps.Warn(problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
-func (t *transfer) addHarm(code problem.Code, subjects []string, remedy howto.Remedy, format string, args ...any) {
-	t.ps.AddHarm(code, subjects, t.machine.Node, remedy, format, args...)
+func (t *transfer) addHarm(kind problem.HarmKind, code problem.Code, subjects []string, remedy howto.Remedy, format string, args ...any) {
+	t.ps.AddHarm(kind, code, subjects, t.machine.Node, remedy, format, args...)
 }
 
 // spiceDisplay matches the configuration of a VM that has a SPICE console.
