@@ -49,13 +49,15 @@ func (m *Machine) setStamped(name, text string) {
 
 func canCreateGuest(m *Machine) bool { return m.up && m.pve != nil && m.canWritePVE() }
 
-// createGuests creates a stopped guest on each machine. The real pve-ha-lrm rewrites its status all the time, and here it does so now.
+// createGuests creates a stopped guest on each machine. A running pve-ha-lrm rewrites its status after every other one.
 func (w *walker) createGuests(names []string) {
 	for _, name := range names {
 		if m := w.Machine(name); canCreateGuest(m) {
 			w.createdGuests++
 			m.setStamped(fmt.Sprintf("nodes/%s/qemu-server/%d.conf", m.name, 500+w.createdGuests), "memory: 48\n")
-			m.setStamped("nodes/"+m.name+"/lrm_status", fmt.Sprint(w.now))
+			if m.Active(lrmUnit) && w.createdGuests%2 == 0 {
+				m.setStamped("nodes/"+m.name+"/lrm_status", fmt.Sprint(w.now))
+			}
 		}
 	}
 }

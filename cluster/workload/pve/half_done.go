@@ -79,6 +79,7 @@ type comparison struct {
 	differs        bool // in more than generated files
 	hasOtherConf   bool
 	ownChanges     pmxcfs.OwnChanges // what only the node has written
+	doubtful       pmxcfs.OwnChanges // what the node has created, unless the cluster has deleted it
 	clusterChanges pmxcfs.OwnChanges // what the cluster may have written without the node
 }
 
@@ -162,6 +163,7 @@ func compareDatabase(ownReplica, clusterReplica pmxcfs.Replica, hostname string,
 		differs:        own.DiffersFrom(cluster),
 		hasOtherConf:   own[pveconf.ConfFile] != cluster[pveconf.ConfFile],
 		ownChanges:     ownReplica.ChangesMissingFrom(clusterReplica),
+		doubtful:       ownReplica.PossibleCreations(clusterReplica),
 		clusterChanges: clusterReplica.ChangesSinceParting(ownReplica),
 	}
 	theirs := cluster.Guests()

@@ -149,6 +149,8 @@ func checkAgainstCluster(
 				"the node's /etc/pve has later changes than the cluster's, and will replace it on all nodes")
 		case !c.leads && len(c.ownChanges.Files) > 0:
 			addLostFiles(&ps, n, "the cluster's", c.ownChanges.Files)
+		case !c.leads:
+			addDoubtful(&ps, n, "the cluster's", c.doubtful, remedy)
 		}
 	}
 	return ps
@@ -184,6 +186,8 @@ func checkAgainstLeader(ctx context.Context, meeting []*view.Node, nodes map[str
 				leader.Name, problem.AndList(lost.Names()))
 		} else if len(lost.Files) > 0 {
 			addLostFiles(&ps, n, "that of "+leader.Name, lost.Files)
+		} else {
+			addDoubtful(&ps, n, "that of "+leader.Name, replicas[n.Name].PossibleCreations(replicas[leader.Name]), howToChooseSide())
 		}
 	}
 	if len(restored) > 0 && ps.Err() == nil {
@@ -209,6 +213,19 @@ func addLostFiles(ps *problem.Problems, n *view.Node, winner string, files []str
 		howto.Step("Copy the files that you need out of /etc/pve on the node first"),
 		"the node's /etc/pve will be replaced with %s, so its changes to these files will be lost: %s",
 		winner, text.PrintableLine(problem.AndList(files)))
+}
+
+// addDoubtful adds the harms for pmxcfs.Replica.PossibleCreations. They are no refusal, because the deletion may be what the admin wants.
+func addDoubtful(ps *problem.Problems, n *view.Node, winner string, doubtful pmxcfs.OwnChanges, remedy howto.Remedy) {
+	if len(doubtful.Guests) > 0 {
+		ps.AddHarm(problem.LostData, problem.CodeDiverged, doubtful.Guests, n.Name, remedy,
+			"the node's /etc/pve will be replaced with %s, which deletes the configuration of %s; "+
+				"cannot tell whether that was created while the node was apart, or destroyed on the other nodes",
+			winner, problem.AndList(doubtful.Guests))
+	}
+	if len(doubtful.Files) > 0 {
+		addLostFiles(ps, n, winner, doubtful.Files)
+	}
 }
 
 // makeStandalone keeps a node's database from ever meeting another one. Its guests keep running.

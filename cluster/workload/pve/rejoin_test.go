@@ -116,7 +116,7 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 		{"the node has more writes, and may have deleted a guest", func(n1, others *writtenReplica) {
 			n1.beat(600, 1)
 			others.put(2, newGuest, "new")
-		}, refused, fine},
+		}, refused, "diverged:ct:202"},
 		{"the node has more writes, and the others have moved a guest", func(n1, others *writtenReplica) {
 			n1.beat(600, 1)
 			others.removeOldGuest()
@@ -148,6 +148,33 @@ func TestARejoinIsJudgedByWhatEachSideHasWritten(t *testing.T) {
 			n1.beat(1, 1)
 			others.beat(600, 2, 3)
 		}, refused, refused},
+		{"the node has a guest, and no pve-ha-lrm", func(n1, others *writtenReplica) {
+			n1.put(1, ownGuest, "own")
+			others.beat(9, 2, 3)
+		}, "diverged:ct:101", "diverged:ct:101"},
+		{"both sides have given the next ID to a guest, without pve-ha-lrm on the node", func(n1, others *writtenReplica) {
+			n1.put(1, ownGuest, "net0: hwaddr=BC:24:11:00:00:01")
+			others.beat(9, 2, 3)
+			others.put(2, "nodes/n2/lxc/101.conf", "net0: hwaddr=BC:24:11:00:00:02")
+		}, "diverged:ct:101", "diverged:ct:101"},
+		{"the node has a new file, and no pve-ha-lrm", func(n1, others *writtenReplica) {
+			n1.put(1, "firewall/100.fw", "rules")
+			others.beat(9, 2, 3)
+		}, "own-settings:n1", "own-settings:n1"},
+		{"the cluster has moved and edited the guest that the node wrote last", func(n1, others *writtenReplica) {
+			n1.put(1, ownGuest, "net0: hwaddr=BC:24:11:00:00:01")
+			others.beat(9, 2, 3)
+			others.put(2, "nodes/n2/lxc/101.conf", "net0: hwaddr=BC:24:11:00:00:01\nonboot: 1")
+		}, fine, fine},
+		{"the cluster has deleted the guest that it wrote last", func(n1, others *writtenReplica) {
+			n1.put(3, ownGuest, "theirs")
+			others.beat(9, 2, 3)
+		}, fine, fine},
+		{"the cluster has deleted a guest of the node, which had seen a later write", func(n1, others *writtenReplica) {
+			n1.put(1, ownGuest, "own")
+			n1.beat(1, 2)
+			others.beat(9, 2, 3)
+		}, fine, fine},
 		{"the node has changed a guest", func(n1, others *writtenReplica) {
 			n1.beat(1, 1)
 			n1.put(0, oldGuest, "with another disk")

@@ -2,7 +2,10 @@ package pmxcfs
 
 import (
 	"cmp"
+	"maps"
+	"regexp"
 	"slices"
+	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/workload/pve/pveconf"
@@ -87,7 +90,7 @@ func (r Replica) lastCommonVersion(other Replica) uint64 {
 			common = max(common, w.version)
 		}
 	}
-	for _, w := range r.writes {
+	for _, w := range append(slices.Collect(maps.Values(r.writes)), r.last) {
 		if areWritersKnown && w.writer == other.nodeID {
 			common = max(common, w.version)
 		}
@@ -114,13 +117,38 @@ func (r Replica) ChangesMissingFrom(other Replica) OwnChanges {
 
 // ChangesSinceParting returns what may be lost if other replaces r. That includes the move of a guest.
 func (r Replica) ChangesSinceParting(other Replica) OwnChanges {
+	return r.changesSinceParting(other, func(file string) bool { return !other.Files.Has(file) || other.Files[file] != r.Files[file] })
+}
+
+// PossibleCreations returns the guests and files that only r has, and that its node has written after the last write that both
+// databases are known to share. Either the node has created them on its own, or they were deleted from other, which leaves no
+// entry. Whatever pve-ha-lrm or another node has written later tells the two apart, but there may be no such write.
+func (r Replica) PossibleCreations(other Replica) OwnChanges {
+	theirs := other.Files.Guests()
+	return r.changesSinceParting(other, func(file string) bool {
+		writer := r.writes[file].writer
+		g, isGuest := pveconf.ParseGuestPath(file)
+		namesake, isTaken := theirs[g.Number]
+		wasMoved := isGuest && isTaken && isSameGuest(r.Files[file], other.Files[namesake.Path])
+		isOwnWrite := writer == r.nodeID || writer == 0 || r.isRenumbered
+		return isOwnWrite && !wasMoved && !other.Files.Has(file)
+	})
+}
+
+// guestIdentifier matches the UUIDs and MAC addresses that Proxmox VE draws for a new guest.
+var guestIdentifier = regexp.MustCompile(`(?i)\b([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{2}(:[0-9a-f]{2}){5})\b`)
+
+// isSameGuest compares two configurations with one ID. Sides that are apart give the same free ID to different guests.
+func isSameGuest(a, b string) bool {
+	return a == b || slices.ContainsFunc(guestIdentifier.FindAllString(a, -1), func(id string) bool { return strings.Contains(b, id) })
+}
+
+func (r Replica) changesSinceParting(other Replica, isLost func(file string) bool) OwnChanges {
 	var c OwnChanges
 	common := r.lastCommonVersion(other)
 	for _, file := range r.Files.Files() {
-		g, isGuest := pveconf.ParseGuestPath(file)
-		isKept := other.Files.Has(file) && other.Files[file] == r.Files[file]
-		switch {
-		case r.writes[file].version <= common, isKept, generatedFile.MatchString(file):
+		switch g, isGuest := pveconf.ParseGuestPath(file); {
+		case r.writes[file].version <= common, generatedFile.MatchString(file), !isLost(file):
 		case isGuest:
 			c.Guests = append(c.Guests, g.ID)
 		default:
