@@ -227,9 +227,8 @@ func TestANodeThatWouldBeFencedIsNotStopped(t *testing.T) {
 		usesDLM           = "n3: the distributed lock manager (dlm) is in use; " +
 			"Stop everything on the node that uses dlm, such as shared file systems and clustered LVM. " +
 			"Then stop dlm on the node (if Pacemaker manages dlm, stop Pacemaker instead): systemctl stop dlm"
-		runsHA = "n3: pve-ha-lrm is running, so the HA watchdog would reset the node; " +
-			"Move all HA resources off the node (see ha-manager status). " +
-			"Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards."
+		runsHA = "n3: HA is running, so its watchdog would reset the node; " +
+			"Stop HA on the node first, and start it again afterwards: systemctl stop pve-ha-lrm && systemctl stop pve-ha-crm"
 	)
 	running := node.Unit{Loaded: true, Active: "active", Enabled: true}
 	tests := []struct {

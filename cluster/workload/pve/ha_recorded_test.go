@@ -94,7 +94,7 @@ func TestPlansFollowTheStateOfHA(t *testing.T) {
 		{"source of a migration", recordedMigrating, "", remove("n2"), waits, "refused"},
 		{"frozen guest", recordedStarted, "", remove("n1"), "cannot move a frozen guest: clusterctl start n1", "to .bak"},
 		{"drained node", recordedDrained, "", stop("n3"), "stop pve-ha-lrm on n3", "wait for HA"},
-		{"disarmed HA", recordedDisarmed, "", stop("n2"), "Before you arm HA", "stop pve-ha-lrm"},
+		{"disarmed HA", recordedDisarmed, "", stop("n2"), "arm HA first", "stop pve-ha-lrm"},
 		{"way back", recordedStarted, "", stop("n2"), "To resume HA later, run: clusterctl start n2", "refused"},
 		{"HA at boot", recordedDrained, "", remove("n3"), "disable HA and rename corosync.conf", "refused"},
 		{"corosync at boot", "", "", disable, "pve-cluster.service starts it on Proxmox VE", "refused"},

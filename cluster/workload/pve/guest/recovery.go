@@ -73,7 +73,7 @@ func (s *Site) AddRecovery(e *risk.Effects, members []string, sides []risk.Side)
 func FindResets(v *view.View, sides []risk.Side) (names []string) {
 	for _, side := range sides {
 		for _, name := range side.Nodes {
-			if f := v.Node(name).Facts; !side.IsQuorate && f != nil && f.PVE != nil && f.PVE.Watchdog {
+			if f := v.Node(name).Facts; !side.IsQuorate && f != nil && f.PVE != nil && ha.CanWatchdogReset(f, name) {
 				names = append(names, name)
 			}
 		}

@@ -28,16 +28,38 @@ func isLRMWaitingForQuorum(p *node.PVE) bool {
 	return p.LRM != "" && !p.Writable && !p.Watchdog
 }
 
-// CheckWatchdog refuses an action that would make HA's watchdog reset the node.
+// CanWatchdogReset reports whether HA's watchdog may reset a node that loses quorum. An idle pve-ha-lrm proves nothing:
+// it takes the watchdog in its next round with quorum if HA has a guest for the node by then.
+func CanWatchdogReset(f *node.Facts, name string) bool {
+	p, lrm := f.PVE, f.Units[LrmUnit]
+	switch {
+	case p != nil && p.Watchdog:
+		return true
+	case !lrm.Running() && !lrm.Stopping():
+		return false
+	case p == nil || p.LRM == "" && p.Homes == nil:
+		return true
+	}
+
+	switch ha := StateOf(p); {
+	case ha.Err != nil, !slices.Contains([]string{"", lrmIdle, lrmMaintenance}, p.LRM):
+		return true
+	case ha.Disarm != "" && !ha.IsChanging:
+		return false
+	case p.LRM == lrmMaintenance: // it keeps only stopped guests, and gets no others
+		return len(ha.activeOn(name)) > 0
+	default:
+		mayArrive := func(g Guest) bool { return g.Involves(name) || ha.needsNode(g) }
+		return len(RequestedOn(p, name)) > 0 || slices.ContainsFunc(ha.Guests, mayArrive)
+	}
+}
+
+// CheckWatchdog refuses an action that takes quorum from a node, if HA's watchdog may then reset it.
 func CheckWatchdog(ps *problem.Problems, f *node.Facts, name string) {
-	remedy := howto.Join(
-		howto.Step("Move all HA resources off the node (see ha-manager status)"),
-		howto.Or("Alternatively, stop pve-ha-lrm on the node first, and start it again afterwards"))
-	lrm := f.Units[LrmUnit]
-	hasNeverRun := f.PVE != nil && f.PVE.LRM == "" && f.PVE.Homes != nil && len(StateOf(f.PVE).activeOn(name)) == 0
-	isReleased := f.PVE != nil && (f.PVE.LRM == lrmIdle || (f.PVE.LRM == lrmMaintenance || hasNeverRun) && !f.PVE.Watchdog)
-	if (lrm.Running() || lrm.Stopping()) && !isReleased {
-		ps.Add(problem.CodeFence, name, remedy, "pve-ha-lrm is running, so the HA watchdog would reset the node")
+	if CanWatchdogReset(f, name) {
+		ps.Add(problem.CodeFence, name,
+			howto.Step("Stop HA on the node first, and start it again afterwards", howto.Shell("systemctl stop "+LrmUnit+" && systemctl stop "+CrmUnit)),
+			"HA is running, so its watchdog would reset the node")
 	}
 }
 
@@ -76,7 +98,8 @@ func checkLRMCanStop(ps *problem.Problems, n *view.Node, ha State) bool {
 	f, p := n.Facts, n.Facts.PVE
 	switch pinned := ha.Pinned(n.Name); {
 	case f.Units[LrmUnit].Stopping():
-		ps.Report(false, stuckLRM(problem.Error, problem.CodeFence, n, ha))
+		message, remedy := describeStuckLRM(n, ha)
+		ps.Add(problem.CodeFence, n.Name, remedy, "%s", message)
 	case !f.Units[LrmUnit].Running():
 		if crm := f.Units[CrmUnit]; p.Watchdog && !crm.Running() && !crm.Stopping() {
 			ps.Add(problem.CodeFence, n.Name,
@@ -142,7 +165,8 @@ func CheckJoin(ps *problem.Problems, j *view.Joining) {
 	}
 	for _, f := range j.Facts {
 		if lrm := f.Units[LrmUnit]; f.PVE != nil && lrm.Loaded && !lrm.Enabled && !lrm.Masked {
-			ps.Warn(problem.CodeHAOff, f.Node,
+			ps.AddNote(problem.Harmless("HA was off on the machine before, and stays as it is"),
+				problem.CodeHAOff, f.Node,
 				howto.Join(
 					howto.Step("Make sure that /etc/pve/ha/resources.cfg does not list any guests from a previous cluster"),
 					howto.Step("Then enable HA on the node", howto.Shell(EnableCommand))),
@@ -245,16 +269,18 @@ func unfrozenGuests(n *view.Node) []string {
 	return GuestIDs(StateOf(n.Facts.PVE).activeOn(n.Name))
 }
 
-// WarnOfStop warns that HA leaves the guests of stopped nodes alone.
+// WarnOfStop warns that HA leaves the guests of stopped nodes alone. It is a harm if HA could start them a second time.
 func WarnOfStop(ps *problem.Problems, v *view.View, nodes []string) {
 	start := howto.Tool(append([]string{"start"}, nodes...)...)
 	if len(nodesRunning(v, nodes, LrmUnit, CrmUnit)) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
+		ps.AddNote(problem.Harmless("the guests keep running, and the admin has asked to stop the services that include HA"),
+			problem.CodeUnmanaged, "", howto.If("To resume HA later, run", start),
 			"guests on %s will be unprotected until HA is started again", problem.AndList(nodes))
 	}
 	for _, name := range nodesRunning(v, nodes, LrmUnit) {
 		if ids := unfrozenGuests(v.Node(name)); len(ids) > 0 {
-			ps.Warn(problem.CodeHAGuest, name, howto.Step("To avoid that, start the node together with the others"),
+			ps.AddNote(problem.Harmless("these guests have not started without quorum, so a recovery cannot run them twice"),
+				problem.CodeHAGuest, name, howto.Step("To avoid that, start the node together with the others"),
 				"HA cannot freeze %s without quorum, and recovers the node's guests elsewhere once the others have quorum without it",
 				problem.AndList(ids))
 		}
@@ -268,7 +294,8 @@ func WarnOfStop(ps *problem.Problems, v *view.View, nodes []string) {
 	for _, name := range nodes {
 		// manager_status keeps the old node of a guest that was migrated by hand, until HA is armed.
 		if ids := slices.DeleteFunc(RequestedOn(p, name), isOff); len(ids) > 0 {
-			ps.Warn(problem.CodeHADisarmed, name, howto.Step("Before you arm HA again, run", start),
+			remedy := howto.Join(HowToArmFirst(), howto.OrIf("If HA has to stay disarmed, start the node again before anybody arms it", start))
+			ps.AddHarm(problem.RunsTwice, problem.CodeHADisarmed, ids, name, remedy,
 				"HA is disarmed and has not frozen %s; if you arm HA while corosync is stopped on this node, "+
 					"HA will start a second copy of each guest on another node",
 				problem.AndList(ids))
@@ -303,7 +330,8 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, guests []string) {
 	on := Contact(v)
 	for _, id := range guests {
 		if on != nil && slices.Contains([]string{"stopped", "disabled"}, RequestedState(on.Facts.PVE, id)) {
-			ps.Warn(problem.CodeHAGuest, "",
+			ps.AddNote(problem.Harmless("an admin has stopped the guest, not this operation"),
+				problem.CodeHAGuest, "",
 				howto.If("To start it again, run", view.CommandOnNode(on, ssh.Quote("ha-manager", "set", id, "--state", "started"))),
 				"%s was stopped during the operation, and HA will not start it again", id)
 		}

@@ -93,7 +93,8 @@ func Contact(v *view.View) *view.Node {
 func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha State) {
 	switch lrm := n.Facts.Units[LrmUnit]; {
 	case lrm.Stopping():
-		*ps = append(*ps, stuckLRM(problem.Warning, problem.CodeHAGuest, n, ha))
+		message, remedy := describeStuckLRM(n, ha)
+		ps.Warn(problem.CodeHAGuest, n.Name, remedy, "%s", message)
 	case lrm.Loaded && !lrm.Running() && !startsAtBoot(v, LrmUnit):
 		if ids := RequestedOn(n.Facts.PVE, n.Name); len(ids) > 0 {
 			ps.Warn(problem.CodeHAOff, n.Name, howto.Step("Enable HA on the node", view.CommandOnNode(n, EnableCommand)),
@@ -102,11 +103,11 @@ func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha State) {
 	}
 }
 
-// stuckLRM says why pve-ha-lrm of a node has not exited yet. It begins no migration while it stops,
+// describeStuckLRM says why pve-ha-lrm of a node has not exited yet. It begins no migration while it stops,
 // and the master freezes no guest that is to migrate.
-func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha State) problem.Problem {
-	message := "pve-ha-lrm is still stopping"
-	remedy := howto.Step("Wait for pve-ha-lrm to stop. To check its progress, run", view.CommandOnNode(n, "ha-manager status"))
+func describeStuckLRM(n *view.Node, ha State) (message string, remedy howto.Remedy) {
+	message = "pve-ha-lrm is still stopping"
+	remedy = howto.Step("Wait for pve-ha-lrm to stop. To check its progress, run", view.CommandOnNode(n, "ha-manager status"))
 	if active := ha.activeOn(n.Name); len(active) > 0 {
 		message = "pve-ha-lrm is still stopping and will hold the watchdog until HA has frozen " + problem.AndList(GuestIDs(active))
 	}
@@ -117,7 +118,7 @@ func stuckLRM(severity problem.Severity, code problem.Code, n *view.Node, ha Sta
 		remedy = howto.If(fmt.Sprintf("If the migration of %s does not start, cancel it (the guest keeps running)", moving[0].ID),
 			view.CommandOnNode(n, HowToReset(n.Facts.PVE, moving[0].ID, "ignored")))
 	}
-	return problem.New(severity, code, n.Name, remedy, "%s", message)
+	return message, remedy
 }
 
 // HowToReset returns the commands that make the master forget the state of a guest. It has a round every ten seconds.

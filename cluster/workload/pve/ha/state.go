@@ -211,6 +211,12 @@ func (ha State) isLeaving(g Guest) bool {
 	return g.Target != "" || isDue
 }
 
+// needsNode reports whether HA is going to choose another node for a guest, because its node has failed or is being drained.
+func (ha State) needsNode(g Guest) bool {
+	hasFailed := slices.Contains([]string{"unknown", "fence"}, ha.Nodes[g.Node].State) && !g.IsFrozen()
+	return g.Target == "" && (hasFailed || ha.isLeaving(g))
+}
+
 // Guest returns the zero value for a guest outside HA.
 func (ha State) Guest(id string) Guest {
 	if i := ha.FindGuest(id); i >= 0 {

@@ -73,7 +73,8 @@ func refuseTimeouts(ps *problem.Problems, t view.Timeouts, facts []*node.Facts, 
 			"corosync's token and consensus timeouts would total %s; if one node fails, the watchdogs may reset all other nodes",
 			describeTimeouts(t))
 	} else {
-		ps.Warn(problem.CodeHATimeout, "", remedy,
+		ps.AddNote(problem.Harmless("without HA guests no watchdog is armed, and doctor reports the timeouts once there are any"),
+			problem.CodeHATimeout, "", remedy,
 			"corosync's token and consensus timeouts would total %s; "+
 				"once HA is used, the failure of one node may cause the watchdogs to reset all other nodes",
 			describeTimeouts(t))
