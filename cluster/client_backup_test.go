@@ -297,7 +297,7 @@ func TestRestoreOfProxmoxVEStartsNoGuestAndLocksOldNodesOut(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"for id in 200; do pct set $id --onboot 1; done", "/etc/pve/nodes/n3 do not belong to any node", "pve-firewall stop",
+		"for id in 200; do pct set $id --onboot 1; done", "/etc/pve/nodes/n3 do not belong to any node", "pvesh set /cluster/firewall/options --enable 1",
 	} {
 		if !strings.Contains(task.Plan.Notes.Error(), text) {
 			t.Errorf("the notes lack %q:\n%v", text, task.Plan.Notes)

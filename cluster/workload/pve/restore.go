@@ -26,8 +26,7 @@ var (
 	staleFile = regexp.MustCompile(`^(corosync\.conf|priv/lock/.+|ha/(manager_status|crm_commands)|nodes/[^/]+/(lrm_status|pve-ssl\.pem))$`)
 	onBoot    = regexp.MustCompile(`(?m)^onboot:[ \t]*(?i:1|on|yes|true)[ \t]*$`)
 	// staleLock matches the lock of a task that ran during the backup. It would keep the guest from starting.
-	staleLock  = regexp.MustCompile(`(?m)^lock:[ \t]*(backup|migrate)[ \t]*\n`)
-	firewallOn = regexp.MustCompile(`(?mi)^\s*enable:\s*1\s*$`)
+	staleLock = regexp.MustCompile(`(?m)^lock:[ \t]*(backup|migrate)[ \t]*\n`)
 )
 
 // CheckRestore refuses machines of another kind than those of the backup, and machines whose guests would be lost.
@@ -53,26 +52,23 @@ func RestoreStep(p *node.Plan, a *backupfile.Archive, machines []*node.Facts) no
 	files := a.Below(backupfile.PVEDir)
 	maps.DeleteFunc(files, func(name string, _ []byte) bool { return staleFile.MatchString(name) })
 	files[node.PVEAuthorizedKeys] = mergeLoginKeys(a, machines)
-	p.Notes.Warn(problem.CodeLogin, "", howto.None, "the nodes will get new certificates and SSH host keys in /etc/pve; "+
-		"authorized_keys will list the new machines' keys instead of the old nodes' keys; locks and the HA status will not be restored")
 	if _, hasID := files[pmxcfs.ClusterIDFile]; hasID {
 		delete(files, pmxcfs.ClusterIDFile)
-		p.Notes.Warn(problem.CodeAfterRestore, "", howto.Step("Check the settings of backup software that knows the cluster by that ID"),
+		p.Notes.AddNote(problem.Harmless("nothing in the cluster depends on the ID, and its backup jobs are restored disabled"),
+			problem.CodeAfterRestore, "", howto.Step("Check the settings of backup software that knows the cluster by that ID"),
 			"the cluster will get a new ID, because Proxmox VE does not allow /etc/pve/%s to be written", pmxcfs.ClusterIDFile)
 	}
 	if _, hasCeph := files["ceph.conf"]; hasCeph {
-		p.Notes.Warn(problem.CodeAfterRestore, "", howto.Step("Recover the monitors and OSDs with Ceph's own tools"),
+		p.Notes.AddNote(problem.Harmless("restore brings back no data of any storage, and leaves the disks of the OSDs alone"),
+			problem.CodeAfterRestore, "", howto.Step("Recover the monitors and OSDs with Ceph's own tools"),
 			"the backup does not include Ceph monitors or OSDs")
 	}
-	if firewallOn.Match(files["firewall/cluster.fw"]) {
-		p.Notes.Warn(problem.CodeAfterRestore, "",
-			howto.Join(
-				howto.If("If you are locked out, stop the firewall from the node's console", howto.Manual("pve-firewall stop")),
-				howto.Step("Then correct the rules in /etc/pve/firewall")),
-			"restoring the backup will enable the Proxmox VE firewall with rules for the old addresses")
+	if hasOtherAddresses(a, machines) {
+		holdFirewall(&p.Notes, files)
 	}
 	holdGuests(&p.Notes, files, machines)
 	holdHA(&p.Notes, files)
+	holdJobs(&p.Notes, files)
 	var blob bytes.Buffer
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		blob.WriteString(name + "\x00" + base64.StdEncoding.EncodeToString(files[name]) + "\x00")
@@ -105,6 +101,10 @@ func mergeLoginKeys(a *backupfile.Archive, machines []*node.Facts) []byte {
 
 const restoreDisksFirst = "First restore the guests' disks."
 
+func startsNothing() problem.Reason {
+	return problem.Harmless("restore is meant to start no guest or job, because their data is not back yet")
+}
+
 // holdGuests switches onboot off, so that no guest starts at the next reboot. It also removes stale locks.
 func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.Facts) {
 	held := map[string]map[string][]string{} // the ids by node and directory
@@ -133,17 +133,17 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 		}
 		switch {
 		case !slices.ContainsFunc(machines, func(f *node.Facts) bool { return node.IsHostname(f.Hostname, home) }):
-			ps.Warn(problem.CodeAfterRestore, "",
+			ps.AddNote(startsNothing(), problem.CodeAfterRestore, "",
 				howto.Step("To see how to move the guests to another node, run", howto.Tool("doctor")),
 				"the guests in /etc/pve/nodes/%s do not belong to any node and will not start at boot", home)
 		case commands != "":
-			ps.Warn(problem.CodeAfterRestore, home,
+			ps.AddNote(startsNothing(), problem.CodeAfterRestore, home,
 				howto.Join(
 					howto.Say(restoreDisksFirst),
 					howto.Step("Then re-enable onboot and start the guests on the node", howto.Shell(commands+"pvenode startall"))),
 				"the node's guests will remain stopped, and onboot will be set to 0")
 		default:
-			ps.Warn(problem.CodeAfterRestore, home, howto.Step("On the node, restore the guests' disks, then start each guest with qm start or pct start"),
+			ps.AddNote(startsNothing(), problem.CodeAfterRestore, home, howto.Step("On the node, restore the guests' disks, then start each guest with qm start or pct start"),
 				"the node's guests will remain stopped")
 		}
 	}
@@ -157,7 +157,7 @@ func holdHA(ps *problem.Problems, files map[string][]byte) {
 	}
 	files[held] = files[pveconf.HAResourcesFile]
 	delete(files, pveconf.HAResourcesFile)
-	ps.Warn(problem.CodeAfterRestore, "",
+	ps.AddNote(startsNothing(), problem.CodeAfterRestore, "",
 		howto.Join(
 			howto.Say(restoreDisksFirst),
 			howto.Step("Then re-enable HA from any cluster node", howto.OnAny("mv /etc/pve/"+held+" /etc/pve/"+pveconf.HAResourcesFile))),
