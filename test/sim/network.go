@@ -119,6 +119,9 @@ func (sh *shell) opRevertNetwork(o op.Op) error {
 	if !isKept {
 		return nil
 	}
+	if sh.fileHash(o.Path+op.UnappliedSuffix) == o.Blob {
+		return sh.restoreFiles(o.Path, o.Path+".bak")
+	}
 	return sh.restoreFile(o.Path)
 }
 
@@ -223,6 +226,10 @@ func (p *player) judgeNetworks() {
 		switch {
 		case p.sc.Stages: // the change is only written down
 			isChanged = m.File(pending) != ""
+		case p.sc.Waiting && m.File(node.InterfacesPath+op.UnappliedSuffix) != "":
+			if m.File(pending) != "" {
+				p.Trouble(m.name + " will apply the staged file at its next boot")
+			}
 		case p.sc.Waiting && isChanged == (m.File(pending) != ""):
 			p.Trouble(fmt.Sprintf("%s: its network has changed: %v, and %s has %q", m.name, isChanged, pending, m.File(pending)))
 		}

@@ -362,6 +362,18 @@ func (sh *shell) opSwapFile(o op.Op) error {
 }
 
 func (sh *shell) opUnstageFile(o op.Op) error {
+	switch aside := o.Path + op.UnappliedSuffix; o.On("") {
+	case op.SetStagedAside(o.Path, o.Blob):
+		if sh.fileHash(o.Path+".new") != o.Blob {
+			return nil
+		}
+		return runAll(func() error { return sh.renameFile(o.Path+".new", aside) }, func() error { return sh.syncDir(path.Dir(o.Path)) })
+	case op.DropUnapplied(o.Path, o.Blob):
+		if sh.fileHash(aside) != o.Blob {
+			return nil
+		}
+		return sh.removeFile(aside)
+	}
 	if !sh.isKnown(o.Path + ".new") {
 		return nil
 	}

@@ -133,6 +133,12 @@ func fileCases() ([]fileCase, map[string][]byte) {
 		{name: "pending accepts its own file", before: staged, op: change(op.KindCheckPendingFile, v2)},
 		{name: "pending refuses another file", before: withCopies, op: change(op.KindCheckPendingFile, v2), status: 77},
 		{name: "unstage", before: staged, op: op.Op{Kind: op.KindUnstageFile, Path: conf}, after: old},
+		{name: "a staged file is set aside", before: staged, op: op.SetStagedAside(conf, hash(v2)),
+			after: testFiles{conf: v1, conf + op.UnappliedSuffix: v2}},
+		{name: "another staged file stays", before: withCopies, op: op.SetStagedAside(conf, hash(v2))},
+		{name: "an applied file is dropped", before: staged, earlier: []op.Op{op.SetStagedAside(conf, hash(v2))},
+			op: op.DropUnapplied(conf, hash(v2)), after: old},
+		{name: "another unapplied file stays", before: testFiles{conf + op.UnappliedSuffix: v3}, op: op.DropUnapplied(conf, hash(v2))},
 
 		{name: "swap", before: staged, op: swap, after: replaced},
 		{name: "swap refuses a changed file", before: testFiles{conf: v3, conf + ".new": v2}, op: swap, status: 77},

@@ -102,6 +102,7 @@ func Scenarios() []Scenario {
 		{Name: "net-set", Machines: 3, Members: 3, Network: true, Plan: ChangeNetworks(setMTU, "")},
 		{Name: "net-set-stage", Machines: 3, Members: 3, Network: true, Stages: true, Plan: ChangeNetworks(stageMTU, "")},
 		{Name: "net-apply", Machines: 3, Members: 3, Network: true, Waiting: true, Plan: ChangeNetworks(applyPending, "")},
+		{Name: "pve-net-apply", Machines: 3, Members: 3, PVE: true, Network: true, Waiting: true, Plan: ChangeNetworks(applyPending, "")},
 		{Name: "net-set-severs", Machines: 3, Members: 3, Network: true, Plan: ChangeNetworks(setMTU, "n3"), Refused: true},
 		{Name: "conf-moves-link", Machines: 3, Members: 3, Plan: editRing1("10.0.2.")},
 		{Name: "conf-drops-link", Machines: 3, Members: 3, Plan: editRing1("")},

@@ -48,7 +48,7 @@ func (n *renumberedNode) warnOfOldAddresses(ps *problem.Problems) {
 		changes, texts = append(changes, change), append(texts, fmt.Sprintf("%s will keep the old address %s", m.device, m.old))
 		task += m.describeGateway(" and change the default gateway to %s")
 	}
-	ps.Warn(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
+	ps.AddUndone(problem.CodeLeftToDo, n.Node, n.survey.Boot.HowTo(n.atNewLogin(), task, changes...), "%s", problem.AndList(texts))
 }
 
 // atNewLogin returns the node as SSH reaches it afterwards. A session at the old address would hang when that is removed.

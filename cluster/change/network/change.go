@@ -252,7 +252,7 @@ type task struct {
 	nodes   []string      // names or node ids; empty: all nodes
 	confirm time.Duration // how long a node waits for clusterctl before it returns to its old network
 	stage   bool          // only write the new files to PendingPath
-	force   bool          // new errors in the files are only warnings
+	force   bool          // new errors in the files are accepted
 
 	byHand func(*nodeChange) howto.Remedy // the remedy for a node with another network manager; may be nil
 }
@@ -309,5 +309,8 @@ func planNetworks(v *view.View, t task, networks []Host, change func(*nodeChange
 		return nil, err
 	}
 	p.Notes = ps
+	if t.force {
+		acceptFaults(p)
+	}
 	return p, nil
 }

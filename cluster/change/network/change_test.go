@@ -216,7 +216,7 @@ func TestNetworksThatWouldNotWorkAreRefused(t *testing.T) {
 				}
 			}
 			tt.change.Confirm, tt.change.Action = 30*time.Second, cmp.Or(tt.change.Action, network.AddInterface)
-			_, err := network.PlanChange(tt.change, v, networks)
+			_, err := unlessHarmful(network.PlanChange(tt.change, v, networks))
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("error %v, want one with %q", err, tt.want)
 			}

@@ -40,7 +40,7 @@ func (c *nodeChange) prepare(t task, change func(*nodeChange) error) problem.Pro
 	c.findChanged()
 	c.findGained()
 	c.findMove()
-	for _, check := range []func() error{ // --force overrides none of these
+	for _, check := range []func() error{ // none of these can be accepted
 		c.checkKnownKinds, c.checkLosses, c.checkIfupdown, c.checkLinkPorts, c.checkRunsAsWritten, c.checkTrialShowsAll,
 		c.checkOtherAddresses, c.checkGuestVLANs,
 	} {
@@ -188,7 +188,8 @@ func (c *nodeChange) linksThatStay(links []int) []int {
 // warnOfEffects warns of what the admin has to know about a change that is accepted.
 func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 	if c.movesTo.IsValid() {
-		ps.Warn(problem.CodeAddress, c.Node, howto.Step("Afterwards, update DNS, /etc/hosts and your SSH configuration"),
+		ps.AddNote(problem.Harmless("the admin has asked for the address, and the node keeps it only if clusterctl can log in there"),
+			problem.CodeAddress, c.Node, howto.Step("Afterwards, update DNS, /etc/hosts and your SSH configuration"),
 			"the node's SSH address will change from %s to %s", c.loginAddress(), c.movesTo)
 	}
 	for _, bond := range c.read(c.file).Interfaces() {
@@ -198,7 +199,8 @@ func (c *nodeChange) warnOfEffects(ps *problem.Problems) {
 		}
 		for link := range view.MaxLink + 1 {
 			if slices.ContainsFunc(bond.Ports, func(port string) bool { return c.carriesLink(port, link) }) {
-				ps.Warn(problem.CodeBond, c.Node, howto.Say(netcheck.BondRemedy),
+				ps.AddNote(problem.Harmless("the admin has asked for the mode, and the node keeps it only if the link works"),
+					problem.CodeBond, c.Node, howto.Say(netcheck.BondRemedy),
 					"link %d will use bond %s in %s mode, which is not recommended for corosync", link, bond.Name, mode)
 			}
 		}

@@ -6,12 +6,12 @@ import (
 
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
 
-// A change answers only for the findings that it brings into a file. With --force, the admin
-// answers for them.
+// A change answers only for the findings that it brings into a file.
 
 // newFaults returns the faults of the new file that none of the earlier ones has.
 func (c *nodeChange) newFaults(earlier ...*ifupdown.File) []ifupdown.Finding {
@@ -49,32 +49,32 @@ func (c *nodeChange) keyOfFault(f ifupdown.Finding) faultKey {
 	return key
 }
 
-// checkFaults returns the errors that the change brings into the file. With force they are warnings.
-// mayForce says that nothing else refuses the change.
-func (c *nodeChange) checkFaults(t task, mayForce bool) problem.Problems {
+// checkFaults returns the faults that the change brings into the file. Errors are harms if mayAccept is set, and else refusals.
+func (c *nodeChange) checkFaults(t task, mayAccept bool) problem.Problems {
 	earlier := []*ifupdown.File{c.File}
 	if t.stage && c.Pending != nil { // its faults were accepted when it was staged
 		earlier = append(earlier, c.Pending)
 	}
 	var ps problem.Problems
 	for _, f := range c.newFaults(earlier...) {
-		switch {
-		case f.Severity != ifupdown.Bad || t.force:
-			ps.Warn(problem.CodeInterfaces, c.Node, howto.Say(f.Remedy), "%s", f.Message)
-		case mayForce:
-			ps.Add(problem.CodeNetwork, c.Node, howto.Join(howto.Say(f.Remedy), forceAdvice), "%s", f.Message)
+		switch remedy := howto.Say(f.Remedy); {
+		case f.Severity != ifupdown.Bad:
+			ps.AddNote(problem.Harmless("a finding is an error unless the network works as the file says"),
+				problem.CodeInterfaces, c.Node, remedy, "%s", f.Message)
+		case mayAccept:
+			ps.AddHarm(problem.Outage, problem.CodeInterfaces, []string{c.Node}, c.Node, remedy, "%s", f.Message)
 		default:
-			ps.Add(problem.CodeNetwork, c.Node, howto.Say(f.Remedy), "%s", f.Message)
+			ps.Add(problem.CodeNetwork, c.Node, remedy, "%s", f.Message)
 		}
 	}
 	return ps
 }
 
-// forceAdvice ends the remedy of each refusal that --force overrides.
-var forceAdvice = howto.OrIf("If you are sure that the configuration works, use --force to apply it anyway")
+// acceptFaults gives the consent that --force stands for: to errors in the interfaces file, and to nothing else.
+func acceptFaults(p *node.Plan) { p.Accept(string(problem.CodeInterfaces)) }
 
 // checkLinkPorts refuses a new port that a link of corosync needs for something else. The file has
-// a finding for that too, but --force overrides findings.
+// a finding for that too, but findings can be accepted.
 func (c *nodeChange) checkLinkPorts() error {
 	was, is := c.read(c.File), c.read(c.file)
 	for _, name := range c.changed {

@@ -68,7 +68,7 @@ func PlanIPv6(s IPv6Change, v *view.View, networks []Host) (*node.Plan, error) {
 			continue
 		}
 		if s.Off && text != c.IPv6.File {
-			c.checkIPv6NotConfigured(&ps, s.Force)
+			c.checkIPv6NotConfigured(&ps)
 		}
 		old, base := []byte(c.IPv6.File), node.Absent
 		if c.IPv6.HasFile {
@@ -82,6 +82,9 @@ func PlanIPv6(s IPv6Change, v *view.View, networks []Host) (*node.Plan, error) {
 		return nil, err
 	}
 	p.Notes, p.Quorum = ps, v.UnchangedQuorum(v.Conf.Config())
+	if s.Force {
+		acceptFaults(p)
+	}
 	if len(trials) > 0 {
 		try, keep := trialSteps(v, 1, trials, s.Confirm)
 		p.Steps = []node.Step{try, keep}
@@ -120,20 +123,16 @@ func (c *nodeChange) editIPv6(off bool) (string, error) {
 	return text, nil
 }
 
-// checkIPv6NotConfigured refuses to turn IPv6 off while the file gives an interface such an address.
-// With force it only warns.
-func (c *nodeChange) checkIPv6NotConfigured(ps *problem.Problems, force bool) {
+// checkIPv6NotConfigured adds a harm for each interface to which the file gives an IPv6 address.
+func (c *nodeChange) checkIPv6NotConfigured(ps *problem.Problems) {
 	if c.survey.WithSources == nil {
 		return
 	}
 	remedy := howto.Step("Remove the IPv6 address first. With IPv6 disabled, it cannot be assigned at the next boot")
-	if !force {
-		remedy = howto.Join(remedy, forceAdvice)
-	}
 	for _, i := range c.survey.WithSources.Interfaces() {
 		if i.IsDynamic(true) || slices.ContainsFunc(i.Addresses, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
-			ps.Report(force, problem.New(problem.Error, problem.CodeNetwork, c.Node, remedy, "%s has an IPv6 address in %s", i.Name,
-				node.InterfacesPath))
+			ps.AddHarm(problem.Outage, problem.CodeInterfaces, []string{c.Node}, c.Node, remedy,
+				"%s has an IPv6 address in %s", i.Name, node.InterfacesPath)
 		}
 	}
 }

@@ -63,8 +63,9 @@ func (c *nodeChange) warnOfMTU(ps *problem.Problems, i *ifupdown.Interface, othe
 		for _, nodeName := range differing[name] {
 			words = append(words, "--node", nodeName)
 		}
-		ps.Warn(problem.CodeMTU, c.Node, howto.Step("Set the same MTU on the other nodes", howto.Tool(words...)),
-			"%s will have MTU %d, but %s on %s has MTU %d, so large packets between them will be dropped",
+		ps.AddNote(problem.Harmless("the admin has asked for the MTU on this node alone, and TCP and knet adapt to the smaller one"),
+			problem.CodeMTU, c.Node, howto.Step("Set the same MTU on the other nodes", howto.Tool(words...)),
+			"%s will have MTU %d, but %s on %s has MTU %d, so jumbo frames will not work between them",
 			i.Name, mtu, name, problem.NamesOrCount(differing[name]), theirs[name])
 	}
 }

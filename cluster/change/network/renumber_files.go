@@ -70,7 +70,8 @@ func (r *renumbering) checkFiles() {
 			r.refuse(file[0].Path, "", fileRemedy(broken[0], harmful), "%s refers to %s, and this file is needed for %s",
 				broken, shortList(harmful.words), dependentOf(broken[0]))
 		} else if len(mentions) > 0 {
-			r.ps.Warn(problem.CodeLeftToDo, "", howto.Step("Check whether the file needs to be updated"),
+			r.ps.AddNote(problem.Harmless("the line is only a mention; one that a mount, a login, a resource or the boot needs is a harm"),
+				problem.CodeLeftToDo, "", howto.Step("Check whether the file needs to be updated"),
 				"%s refers to %s", mentions, shortList(all.words))
 		}
 	}

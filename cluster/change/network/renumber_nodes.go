@@ -85,7 +85,7 @@ func (n *renumberedNode) checkUnread(v *view.View, ps *problem.Problems, rules [
 			return
 		}
 	}
-	ps.Warn(problem.CodeLeftToDo, n.Node, howto.Step("When the node is back online, update its /etc/hosts and check its other files"),
+	ps.AddUndone(problem.CodeLeftToDo, n.Node, howto.Step("When the node is back online, update its /etc/hosts and check its other files"),
 		"/etc/hosts will not be updated on this node, and its files were not searched for the old addresses")
 }
 
@@ -179,14 +179,14 @@ func checkOwners(ps *problem.Problems, nodes []*renumberedNode, networks []Host)
 // checkParked refuses the addresses of parked nodes, which may be switched off. It warns of those that stay behind.
 func (r *renumbering) checkParked() {
 	for _, parked := range view.ParkedIn(r.v.Conf) {
-		r.ps.Warn(problem.CodeLeftToDo, parked.Label(), howto.Step("When the node is back online, update its /etc/hosts and check its other files"),
+		r.ps.AddUndone(problem.CodeLeftToDo, parked.Label(), howto.Step("When the node is back online, update its /etc/hosts and check its other files"),
 			"/etc/hosts will not be updated on this node, and its files were not searched for the old addresses")
 		for _, ring := range slices.Sorted(maps.Values(parked.Addrs)) {
 			a, _ := view.ResolveOn(r.v.ReachedFacts()[0], ring)
 			if isMatched(r.rules, a) {
 				remedy := howto.Join(howto.Step("Change the address manually before the node rejoins the cluster"),
 					howto.Or("Alternatively, start the node before you renumber", howto.Tool("start", parked.Label())))
-				r.ps.Warn(problem.CodeParked, parked.Label(), remedy, "the node is parked and will keep its old address %s", a)
+				r.ps.AddUndone(problem.CodeParked, parked.Label(), remedy, "the node is parked and will keep its old address %s", a)
 			}
 			for _, n := range r.nodes {
 				if slices.ContainsFunc(n.moves, func(m addressMove) bool { return m.new.Addr() == a }) {

@@ -91,7 +91,8 @@ func (r *renumbering) findMoves(gateway netip.Addr) {
 		}
 	}
 	if len(moving) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, "", howto.Step("Afterwards, update DNS. On other machines, also update /etc/hosts and your SSH configuration"),
+		r.ps.AddNote(problem.Harmless("the admin has asked for the addresses, and each node keeps its own only if clusterctl can log in there"),
+			problem.CodeLeftToDo, "", howto.Step("Afterwards, update DNS. On other machines, also update /etc/hosts and your SSH configuration"),
 			"the SSH address of %s will change", problem.NamesOrCount(moving))
 	}
 }

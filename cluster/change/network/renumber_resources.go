@@ -29,7 +29,8 @@ func (r *renumbering) checkResources() {
 			r.refuse(s.Resource.ID, "", settingRemedy(s, f),
 				"%s refers to %s and would stop working after renumbering", place, shortList(f.words))
 		case len(f.words) > 0:
-			r.ps.Warn(problem.CodeLeftToDo, "", howto.Step("Check whether the value needs to be updated"),
+			r.ps.AddNote(problem.Harmless("the value is only a mention; a parameter that a resource needs is a harm"),
+				problem.CodeLeftToDo, "", howto.Step("Check whether the value needs to be updated"),
 				"%s refers to %s", place, shortList(f.words))
 		}
 	}
@@ -143,7 +144,7 @@ func (r *renumbering) checkFloatingAddress(s crm.Setting) {
 		howto.OnAny(change))
 	if s.Resource.Type == "IPaddr2" && a.Is4() && len(slices.Compact(devices)) == 1 {
 		if len(pins) == 0 {
-			r.ps.Warn(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",
+			r.ps.AddUndone(problem.CodeLeftToDo, "", moveLater, "resource %s has the floating address %s, but %s will leave the network %s",
 				s.Resource.ID, a, nodes, move.old.Masked())
 			return
 		}

@@ -93,7 +93,8 @@ func (r *renumbering) checkConnections(n *renumberedNode, old netip.Addr) {
 		}
 	}
 	if len(others) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, n.Node, howto.Step("After renumbering, check that these programs have reconnected"),
+		r.ps.AddNote(problem.Harmless("the admin has asked to retire the address, and the connections of storage and Pacemaker are judged separately"),
+			problem.CodeLeftToDo, n.Node, howto.Step("After renumbering, check that these programs have reconnected"),
 			"these connections use the old address %s: %s", old, shortList(others))
 	}
 }
@@ -155,7 +156,7 @@ func (r *renumbering) checkListeners(n *renumberedNode, m addressMove) {
 		}
 	}
 	if len(others) > 0 {
-		r.ps.Warn(problem.CodeLeftToDo, n.Node, howto.Step("Check the configuration of these programs, and restart them after renumbering"),
+		r.ps.AddUndone(problem.CodeLeftToDo, n.Node, howto.Step("Check the configuration of these programs, and restart them after renumbering"),
 			"these programs are listening on the old address %s: %s", m.old.Addr(), problem.AndList(others))
 	}
 }

@@ -10,10 +10,13 @@ import (
 	"time"
 
 	"clusterctl/cluster/change/network"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/format/ifupdown"
 	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/test/clustertest"
+	"clusterctl/test/clustertest/dryrun"
 )
 
 const (
@@ -33,6 +36,14 @@ func prefixes(texts ...string) (all []netip.Prefix) {
 	return all
 }
 
+// unlessHarmful refuses a plan with harms that have not been accepted, as the Client does.
+func unlessHarmful(p *node.Plan, err error) (*node.Plan, error) {
+	if err == nil && len(p.Harms()) > 0 {
+		return nil, fmt.Errorf("%w\nneeds %v", p.Harms(), p.Harms().AcceptWords())
+	}
+	return p, err
+}
+
 // networkCase is a change of n2. Its outcome is a text with the problems, the new file, and what the
 // trial checks.
 type networkCase struct {
@@ -50,7 +61,7 @@ func (tt networkCase) outcome(t *testing.T, v *view.View) string {
 	}
 	s := tt.change
 	s.Action, s.Nodes, s.Confirm = cmp.Or(s.Action, network.AddInterface), []string{"n2"}, 30*time.Second
-	p, err := network.PlanChange(s, v, all)
+	p, err := unlessHarmful(network.PlanChange(s, v, all))
 	if err != nil {
 		return "refused: " + err.Error()
 	}
@@ -88,9 +99,9 @@ func TestForceOverridesOnlyFindings(t *testing.T) {
 	overlapping := plainNetwork + secondCard + "\nauto eno3\niface eno3 inet static\n\taddress 10.0.7.1@/24\n"
 	set, remove := network.SetInterface, network.RemoveInterface
 	runNetworkCases(t, map[string]networkCase{
-		"the refusal names the flag": {plainNetwork + secondCard, network.Change{Name: "eno3", Network: same}, nil,
-			[]string{"refused", "overlaps", "use --force"}},
-		"the error becomes a warning": {plainNetwork + secondCard,
+		"an error needs consent": {plainNetwork + secondCard, network.Change{Name: "eno3", Network: same}, nil,
+			[]string{"refused", "overlaps", "needs [interfaces:n2]", "!--force"}},
+		"the flag accepts it": {plainNetwork + secondCard,
 			network.Change{Name: "eno3", Network: same, Force: true}, nil,
 			[]string{"accepted", "overlaps", "trial: eno3=10.0.7.102/24", "!--force"}},
 		"an old error with another address": {strings.Replace(overlapping, "\tgateway 10.0.0.254\n", "",
@@ -109,9 +120,9 @@ func TestForceOverridesOnlyFindings(t *testing.T) {
 		"corosync's NIC becomes a port": {plainNetwork,
 			network.Change{Name: "vmbr0", Ports: []string{"eno1"}, Force: true}, nil,
 			[]string{"refused", "corosync link 0 uses eno1"}},
-		"the flag is not offered where it would not help": {plainNetwork,
+		"consent is not offered where it would not help": {plainNetwork,
 			network.Change{Name: "vmbr0", Ports: []string{"eno1"}}, nil,
-			[]string{"refused", "!--force"}},
+			[]string{"refused", "!needs ["}},
 		"corosync's port goes into a second bridge": {bridgedNetwork,
 			network.Change{Name: "vmbr1", Ports: []string{"eno1"}, Force: true}, nil,
 			[]string{"refused", "corosync link 0 uses eno1"}},
@@ -126,13 +137,13 @@ func TestForceAppliesToWholeFilesAndToIPv6(t *testing.T) {
 	v := clustertest.Running(t, 3, 3, nil).View(t)
 	file := ifupdown.Parse([]byte(strings.Replace(clustertest.TwoCards, "10.0.7.1/24", "10.0.0.101/24", 1)))
 	for _, force := range []bool{false, true} {
-		_, applyErr := network.PlanFile(network.File{Nodes: []string{"n1"}, File: file, Confirm: time.Minute,
-			Force: force}, v, clustertest.FirstNetwork(t))
-		_, ipv6Err := network.PlanIPv6(network.IPv6Change{Off: true, Nodes: []string{"n1"}, Confirm: time.Minute, Force: force},
+		_, applyErr := unlessHarmful(network.PlanFile(network.File{Nodes: []string{"n1"}, File: file, Confirm: time.Minute,
+			Force: force}, v, clustertest.FirstNetwork(t)))
+		_, ipv6Err := unlessHarmful(network.PlanIPv6(network.IPv6Change{Off: true, Nodes: []string{"n1"}, Confirm: time.Minute, Force: force},
 			v,
-			clustertest.FirstNetwork(t, "ipv6off", "0\n", "interfaces", "iface eno1 inet6 dhcp\n"))
+			clustertest.FirstNetwork(t, "ipv6off", "0\n", "interfaces", "iface eno1 inet6 dhcp\n")))
 		for _, err := range []error{applyErr, ipv6Err} {
-			if force != (err == nil) || err != nil && !strings.Contains(err.Error(), "--force") {
+			if force != (err == nil) || err != nil && !strings.Contains(err.Error(), "needs [interfaces:n1]") {
 				t.Errorf("force %v: error %v", force, err)
 			}
 		}
@@ -403,5 +414,18 @@ func TestARollbackNeedNotRestoreFloatingAddresses(t *testing.T) {
 	}
 	if got := fmt.Sprint(p.Seen["n1"].Baseline.Addrs); got != "[10.0.0.1 10.0.7.1 192.0.2.1]" {
 		t.Errorf("it has to restore %s", got)
+	}
+}
+
+func TestForceDoesNotAcceptTheLossOfQuorum(t *testing.T) {
+	w := clustertest.Running(t, 3, 3, nil)
+	p, err := dryrun.ChangeConf(planner.ConfSpec{What: "one link", Edit: clustertest.OneLink}, w.View(t))
+	w.MustRun(t, p, err)
+	w.Machine("n3").Stop("corosync")
+	w.Settle()
+
+	s := network.Change{Action: network.SetInterface, Name: "eno1", MTU: 9000, Nodes: []string{"n1"}, Confirm: time.Minute, Force: true}
+	if _, err := unlessHarmful(network.PlanChange(s, w.View(t), networksOf(plainNetwork))); !strings.Contains(fmt.Sprint(err), "needs [quorum:n1]") {
+		t.Errorf("got %v", err)
 	}
 }

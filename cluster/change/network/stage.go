@@ -7,6 +7,7 @@ import (
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
+	"clusterctl/internal/howto"
 )
 
 // planStage returns the step that leaves the new files for net apply, or for Proxmox VE's GUI.
@@ -41,6 +42,33 @@ func planUnstage(emptyPending []*nodeChange) []node.Step {
 		Do:   node.ActOn(nodes, append(guards, op.UnstageFile(node.InterfacesPath))...),
 		Undo: []node.Act{node.ActOn(nodes, op.RestoreFile(node.InterfacesPath))},
 	}}
+}
+
+// planSettingAside returns the steps before and after the trials of staged files. Proxmox VE activates such a file at boot,
+// without a trial. So the file is renamed first, and no rollback brings it back: the node may be rebooted at any moment.
+func planSettingAside(ps *problem.Problems, changes []*nodeChange) (before, after []node.Step) {
+	const aside = "/etc/network/interfaces" + op.UnappliedSuffix
+	rename, drop := node.Act{}, node.Act{Soft: true}
+	for _, c := range changes {
+		if c.Pending == nil || c.view.Facts.PVE == nil {
+			continue
+		}
+		hash := node.Hash(c.Pending.Bytes())
+		rename.Nodes, drop.Nodes = append(rename.Nodes, c.Node), append(drop.Nodes, c.Node)
+		rename.Ops = append(rename.Ops, op.SetStagedAside(node.InterfacesPath, hash).On(c.Node))
+		drop.Ops = append(drop.Ops, op.DropUnapplied(node.InterfacesPath, hash).On(c.Node))
+	}
+	if len(rename.Nodes) == 0 {
+		return nil, nil
+	}
+
+	nodes := problem.NamesOrCount(rename.Nodes)
+	ps.AddNote(problem.Harmless("the staged changes are kept, and no boot activates them"), problem.CodeLeftToDo, "",
+		howto.If("To try again after a rollback, correct that file and rename it to "+PendingPath),
+		"if the change is rolled back, the staged changes of %s will be in %s, so that Proxmox VE does not apply them at boot", nodes, aside)
+	before = []node.Step{{ID: "set-aside", Class: node.ClassPrepare, What: fmt.Sprintf("rename %s to %s on %s", PendingPath, aside, nodes), Do: rename}}
+	after = []node.Step{{ID: "drop-unapplied", Class: node.ClassPrepare, What: fmt.Sprintf("remove %s on %s", aside, nodes), Do: drop}}
+	return before, after
 }
 
 // planStaging returns the operation that writes the new file to PendingPath. It adds the file to

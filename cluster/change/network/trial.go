@@ -30,13 +30,14 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 	atRisk := checkDisconnections(v, ps, p, changes, links)
 	steps, startHA := outofservice.HAAround(v, atRisk)
 	steps = append(outofservice.TaskSteps(v, risk.Stop{Purpose: risk.Disconnect, Nodes: atRisk}), steps...)
+	setAside, drop := planSettingAside(ps, changes)
+	steps = append(steps, setAside...)
 	var earlier []*nodeChange
 	for i, group := range groupChanges(changes) {
 		var trials []op.Trial
 		for _, c := range group {
 			trials = append(trials, c.planTrial(p, confirm, earlier))
 			earlier = append(earlier, c)
-			c.warnOfPendingFile(ps)
 		}
 		var checks []op.Op
 		if len(group[0].touched) > 0 && slices.Contains(atRisk, group[0].Node) {
@@ -70,7 +71,7 @@ func planTrials(v *view.View, ps *problem.Problems, p *node.Plan, changes []*nod
 	if len(atRisk) > 0 {
 		steps = append(steps, outofservice.CompareSteps(v)...)
 	}
-	return steps
+	return append(steps, drop...)
 }
 
 // mtuRecoveryTime is how long knet can take to measure the MTU of a link again, with a token timeout of 10 s.
@@ -82,14 +83,6 @@ func steadyAfterInterruption(v *view.View, post node.Postcondition) *node.Postco
 	post.Steady = view.TimeoutsOf(v.Conf, v.Release()).Failover()
 	post.Deadline = mtuRecoveryTime + view.FormTime(len(v.Nodes))
 	return &post
-}
-
-// warnOfPendingFile warns that a rollback leaves the changes waiting. Proxmox VE activates them at boot, without a trial.
-func (c *nodeChange) warnOfPendingFile(ps *problem.Problems) {
-	if c.Pending != nil && c.view.Facts.PVE != nil {
-		ps.Warn(problem.CodeLeftToDo, c.Node, howto.Step("If the change is rolled back, fix or remove that file before you reboot"),
-			"a rollback leaves %s in place, and Proxmox VE will apply that file at the next boot", PendingPath)
-	}
 }
 
 // forgetFloatingAddresses leaves in the plan's baselines the addresses that a rollback has to restore:
@@ -178,7 +171,10 @@ func checkDisconnections(v *view.View, ps *problem.Problems, p *node.Plan, chang
 		view.NoteLowest(p, left)
 		if !left.Quorate {
 			isAllAtRisk = true
-			ps.Warn(problem.CodeQuorum, c.Node, howto.Step("Make the change during a maintenance window, or add a second link first"),
+		}
+		if !left.Quorate && len(members) > 1 {
+			ps.AddHarm(problem.Outage, problem.CodeQuorum, []string{c.Node}, c.Node,
+				howto.Step("Add a second link first, or make the change during a maintenance window"),
 				"corosync has no other link on this node, so all nodes will lose quorum if the interruption exceeds the token timeout")
 		}
 	}

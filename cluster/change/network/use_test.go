@@ -130,7 +130,8 @@ func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
 		"an address": {true, []string{"ipv6off", "0\n", "interfaces", "iface eno1 inet6 static\n\taddress fd00::1/64\n"}, "", "eno1 has an IPv6 address"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := network.PlanIPv6(network.IPv6Change{Off: tt.off, Nodes: []string{"n1"}, Confirm: time.Minute}, v, clustertest.FirstNetwork(t, tt.node...))
+			s := network.IPv6Change{Off: tt.off, Nodes: []string{"n1"}, Confirm: time.Minute}
+			p, err := unlessHarmful(network.PlanIPv6(s, v, clustertest.FirstNetwork(t, tt.node...)))
 			if err != nil {
 				if tt.err == "" || !strings.Contains(err.Error(), tt.err) {
 					t.Errorf("error %v, want %q", err, tt.err)
@@ -148,15 +149,16 @@ func TestIPv6IsTurnedOffOnlyIfNothingUsesIt(t *testing.T) {
 	}
 }
 
-func TestApplyWarnsThatProxmoxActivatesARolledBackFile(t *testing.T) {
+func TestApplyLeavesNoStagedFileForProxmoxToActivate(t *testing.T) {
 	networks := clustertest.FirstNetwork(t, "pending", clustertest.TwoCards+"\tmtu 1400\n")
 	for isPVE, w := range map[bool]*clustertest.World{true: clustertest.WithPVE(t, 3, 3), false: clustertest.Running(t, 3, 3, nil)} {
 		p, err := network.PlanFile(network.File{Nodes: []string{"n1"}, Confirm: 30 * time.Second}, w.View(t), networks)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(p.Notes.Error(), "will apply that file at the next boot") != isPVE {
-			t.Errorf("on Proxmox VE %v: %v", isPVE, p.Notes)
+		setAside := op.SetStagedAside(node.InterfacesPath, node.Hash(networks[0].Pending.Bytes())).On("n1")
+		if first := p.Steps[0]; (slices.Contains(first.Do.Ops, setAside) && len(first.Undo) == 0) != isPVE {
+			t.Errorf("on Proxmox VE %v: the first step is %v", isPVE, first)
 		}
 	}
 }

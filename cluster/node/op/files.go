@@ -104,6 +104,19 @@ func CheckPendingFile(path, seen, planned string) Op {
 // UnstageFile removes path.new.
 func UnstageFile(path string) Op { return Op{Kind: KindUnstageFile, Path: path} }
 
+// UnappliedSuffix ends the name of a file that SetStagedAside has renamed.
+const UnappliedSuffix = ".unapplied"
+
+// SetStagedAside renames path.new to path.unapplied, if it has this hash. An earlier file of that name gets a number.
+func SetStagedAside(path, hash string) Op {
+	return Op{Kind: KindUnstageFile, Path: path, Blob: hash, Name: "aside"}
+}
+
+// DropUnapplied removes path.unapplied, if it has this hash.
+func DropUnapplied(path, hash string) Op {
+	return Op{Kind: KindUnstageFile, Path: path, Blob: hash, Name: "applied"}
+}
+
 // ProtectKey lets only root read the key, which must have this hash.
 func ProtectKey(hash string) Op {
 	return Op{Kind: KindPutFile, Path: KeyPath, Blob: hash, Base: hash, Mode: "0400"}

@@ -59,8 +59,18 @@ test_config() { # FILE
 }
 
 op_unstage() {
-  ! is_known "$path.new" || rm -f "$path.new" || return
-  rm -f "$path.new.tmp" "$path.tmp" "$path.bak.tmp"
+  case $name in
+  aside)
+    has_digest "$path.new" "$blob" || return 0
+    mv -fT --backup=numbered "$path.new" "$path.unapplied" || return
+    sync "${path%/*}"
+    ;;
+  applied) ! has_digest "$path.unapplied" "$blob" || rm -f "$path.unapplied" ;;
+  *)
+    ! is_known "$path.new" || rm -f "$path.new" || return
+    rm -f "$path.new.tmp" "$path.tmp" "$path.bak.tmp"
+    ;;
+  esac
 }
 
 op_swap() {

@@ -211,7 +211,8 @@ keep_network() {
 # return_file [REASON]: is return_network, but first restores the old file if the new one is in place.
 return_file() {
   local files=("$path" "$path.bak")
-  [ -e "$path.new" ] || files+=("$path.new") # else someone has written it since
+  # $path.new comes back, unless someone has written it since, or the operation has set it aside.
+  [ -e "$path.new" ] || has_digest "$path.unapplied" "$blob" || files+=("$path.new")
   if has_digest "$path" "$blob"; then
     if [ -e "$ENTRY/blobs/$base" ]; then # an earlier trial of this operation has made the old file
       install_blob "$base" "$path" 0644

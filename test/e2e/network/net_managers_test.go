@@ -57,7 +57,7 @@ ip link add child link link0 type macvlan; ip address add 10.99.42.9/32 dev chil
 	s.OnEach("systemd-run -q -u changes -p StandardOutput=file:/run/changes ip -o monitor address link")
 	watchers := s.Watch(s.Names()...)
 
-	warnsOfBoot(s, "10.99.11.13", s.Shows(cli.ExitOK, "--yes", "link", "add", "1", "10.99.11.0/24"))
+	warnsOfBoot(s, "10.99.11.13", s.Shows(cli.ExitOK, "--yes", "link", "add", "1", "10.99.11.0/24", "--accept", "address-at-boot:n3"))
 	warnsOfBoot(s, "10.99.11.13", s.Ctl("check", "--quick"))
 	warnsOfBoot(s, "10.99.11.13", s.Shows(cli.ExitFailed, "--yes", "reboot", "n3"))
 	s.Shows(cli.ExitOK, "reboot", "n3", "--dry-run", "--accept", "address-at-boot:n3")
@@ -68,7 +68,7 @@ ip link add child link link0 type macvlan; ip address add 10.99.42.9/32 dev chil
 	// The ring moves to another network and gateway. The login of n2 moves within its subnet.
 	renumber := []string{"--yes", "renumber", "10.99.10.0/24=10.99.20.0/24", "10.99.0.12=10.99.0.22", "--gateway", "10.99.20.1"}
 	runsPrinted(s, 3, s.Shows(cli.ExitFailed, renumber...))
-	r = s.Shows(cli.ExitOK, renumber...)
+	r = s.Shows(cli.ExitBad, renumber...) // the old addresses are left to the admin
 	warnsOfBoot(s, "", r)
 	runsPrinted(s, 3, r)
 	hasOnlyNewAddresses(s)

@@ -42,7 +42,7 @@ func TestNodeNetworkForceAndMAC(t *testing.T) {
 	s := newNetSite(t)
 	s.Must(cli.ExitOK, "net", "add", "vmbr1", "10.10.10.1/24", "--node", "n2")
 	twin := []string{"net", "add", "link2", "10.10.10.2/24", "--node", "n2"}
-	saysWith(s, cli.ExitFailed, "use --force to apply it anyway", twin...)
+	saysWith(s, cli.ExitFailed, "--accept interfaces:n2", twin...)
 	failsAndReturns(s, hasReverted, append(twin, "--force", "--run", "post-up false")...)
 	saysWith(s, cli.ExitOK, "overlaps", append(twin, "--force")...)
 	failsAndReturns(s, "corosync link 0 uses link0", "net", "add", "vmbr0", "--port", "link0", "--force")

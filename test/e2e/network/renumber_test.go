@@ -222,7 +222,7 @@ func TestNodeRenumberByHandWithPacemaker(t *testing.T) {
 	for _, n := range s.Nodes() {
 		s.On(n.Name(), "ip addr add "+strings.Replace(n.Addr(0).String(), ".10.", ".20.", 1)+"/24 dev link0")
 	}
-	s.Shows(cli.ExitOK, "--yes", "renumber", "10.99.10.0/24=10.99.20.0/24")
+	s.Shows(cli.ExitBad, "--yes", "renumber", "10.99.10.0/24=10.99.20.0/24")
 	s.OnEach("ip addr flush dev link0 to 10.99.10.0/24 && ! grep -F 10.99.10. /etc/hosts /etc/corosync/corosync.conf")
 	s.GoodStatus()
 	s.CheckUnharmed()
