@@ -96,11 +96,15 @@ const maxExaminations = 5
 func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks) ([]doctor.Cause, error) {
 	q := queueSpec{seeds: seeds, place: c.newPlace(c.Connector.ReadCluster), mode: waitOnly}
 	tried := map[string]bool{}
+	var accepted []string
 	examinations := 1
 	for {
 		var round fixRound
 		_, err := c.queued(ctx, q, func(t *Task, _ map[string]node.Node) (err error) {
-			round, err = c.fixNext(ctx, t, seeds, hooks, tried)
+			round, err = c.fixNext(ctx, t, seeds, hooks, tried, accepted)
+			if t.Plan != nil {
+				accepted = append(accepted, t.Plan.Accepted...)
+			}
 			return err
 		})
 
@@ -128,7 +132,7 @@ func (c *Client) Fix(ctx context.Context, seeds []node.PlanNode, hooks FixHooks)
 			return nil, err
 		}
 		if hooks.Failed != nil {
-			hooks.Failed(asWarnings(err))
+			hooks.Failed(lists.Map(problem.ProblemsOf(err), problem.Problem.AsUndone))
 		}
 	}
 }
@@ -140,9 +144,9 @@ type fixRound struct {
 	final       *Diagnosis    // set if no cause is left to try
 }
 
-// fixNext examines the cluster, and fixes the first cause that was not tried yet.
+// fixNext examines the cluster, and fixes the first cause that was not tried yet. accepted has the harms of earlier fixes.
 func (c *Client) fixNext(
-	ctx context.Context, t *Task, seeds []node.PlanNode, hooks FixHooks, tried map[string]bool,
+	ctx context.Context, t *Task, seeds []node.PlanNode, hooks FixHooks, tried map[string]bool, accepted []string,
 ) (fixRound, error) {
 	e, err := c.examine(ctx, seeds)
 	if err != nil {
@@ -153,6 +157,7 @@ func (c *Client) fixNext(
 	fixes := doctor.ForOutput(e.repair.Fixes(e.view, e.causes), nil)
 	i := slices.IndexFunc(fixes, func(cause doctor.Cause) bool { return cause.Fixable() && !tried[doctor.FixKey(cause)] })
 	if i < 0 {
+		e.accepted = accepted
 		return fixRound{final: e.conclude(ctx)}, nil
 	}
 
@@ -174,6 +179,8 @@ type examination struct {
 	nodes  map[string]node.Node
 	causes []doctor.RootCause
 	repair doctor.Repair
+
+	accepted []string // the words of --accept that fixes have needed
 }
 
 // idleTimeout is how long examine waits for moves and actions, such as a monitor or the starts on a new node.
@@ -230,6 +237,9 @@ func (e *examination) forecastFailures(ctx context.Context) doctor.Outlook {
 	end(context.Cause(ctx))
 
 	if outlook.Outcomes != nil {
+		for _, word := range e.accepted {
+			options.Accepted.CoversHarm(problem.Harm(word)) // notes that the word is in use
+		}
 		e.client.warnOfUnused(options.Accepted)
 	}
 	e.causes = outlook.WithFaults(e.causes)

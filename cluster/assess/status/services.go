@@ -110,6 +110,8 @@ func HowToRestore(v *view.View, n *view.Node, fault node.ServiceFault) howto.Rem
 		return howto.Join(howto.Step("The unit would also start the guests that were stopped after the boot ("+
 			problem.AndList(n.Facts.PVE.StoppedSinceBoot)+"). Start them, or turn off their onboot option"),
 			howto.If("Then restore the node's services", fix))
+	case fault.State == node.ServiceMasked:
+		return howto.Step("Unmask and start the node's services", fix)
 	}
 	return howto.Step("Restore the node's services", fix)
 }

@@ -44,6 +44,7 @@ const (
 	fixFirewall fixVerb = "open the ports"
 	fixKill     fixVerb = "kill corosync"
 	fixServices fixVerb = "restore the services"
+	fixUnmask   fixVerb = "unmask and start the services"
 	fixRelease  fixVerb = "unmask or resume a unit"
 	fixPmxcfs   fixVerb = "start pmxcfs"
 	fixDatabase fixVerb = "start pmxcfs with a new database"
@@ -65,7 +66,7 @@ func (f fix) combinedWith(o fix) fix {
 
 // isOnlyInDoctor reports whether no other command does the same as the fix.
 func (f fix) isOnlyInDoctor() bool {
-	return slices.Contains([]fixVerb{fixMend, fixKeyMode, fixHosts, fixKill, fixServices}, f.verb)
+	return slices.Contains([]fixVerb{fixMend, fixKeyMode, fixHosts, fixKill, fixServices, fixUnmask}, f.verb)
 }
 
 // command is the command line that does the same as the fix. It is other if there is none.
@@ -134,8 +135,8 @@ func (f fix) plan(ctx context.Context, v *view.View, nodes map[string]node.Node)
 		return planner.Stop(planner.ServiceSpec{Nodes: f.nodes}, v)
 	case fixKill:
 		return planKill(f.nodes, v), nil
-	case fixServices:
-		return planServices(f.nodes, v), nil
+	case fixServices, fixUnmask:
+		return planServices(f, v), nil
 	case fixRelease:
 		return planRelease(f, v), nil
 	case fixPmxcfs, fixDatabase:

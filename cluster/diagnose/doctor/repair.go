@@ -71,6 +71,9 @@ func (r Repair) Fixes(v *view.View, causes []RootCause) []RootCause {
 	}
 
 	step := causes[slices.IndexFunc(causes, func(c RootCause) bool { return c.IsRepaired })]
+	if i := slices.IndexFunc(causes, func(c RootCause) bool { return c.IsRepaired && c.fix.verb != fixUnmask }); i >= 0 {
+		step = causes[i] // unmasking comes last
+	}
 	if command := next.fix.command(v, step.command); command != step.command || next.fix.verb != step.fix.verb {
 		step.Remedy, _ = next.remedy.WithoutLast(command)
 		step.fix, step.command = next.fix, command
@@ -137,7 +140,8 @@ func (r *repairing) plan(ctx context.Context) bool {
 		return false
 	}
 	isPlanned := r.killHalfAdded() && r.letIn(ctx) && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx)
-	r.addRemedies(RootCause.isOfMember)
+	r.addRemedies(func(c RootCause) bool { return c.isOfMember() && c.fix.verb != fixUnmask })
+	r.addRemedies(func(c RootCause) bool { return c.isOfMember() && c.fix.verb == fixUnmask }) // last, because it needs consent
 	return isPlanned && len(r.steps) > 0
 }
 

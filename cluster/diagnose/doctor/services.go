@@ -35,6 +35,8 @@ func (d *diagnosis) fixService(c *RootCause) {
 	}
 
 	switch args := commands[0].ToolArgs(); {
+	case slices.Equal(args, []string{"doctor", "--fix"}) && d.isMasked(c):
+		c.fixedBy(fix{verb: fixUnmask, nodes: c.Nodes}, commands[0])
 	case slices.Equal(args, []string{"doctor", "--fix"}):
 		c.fixedBy(fix{verb: fixServices, nodes: c.Nodes}, commands[0])
 	case c.Unit != "":
@@ -47,17 +49,28 @@ func (d *diagnosis) fixService(c *RootCause) {
 	c.Remedy, _ = c.Remedy.WithoutLast(c.command)
 }
 
+func (d *diagnosis) isMasked(c *RootCause) bool {
+	return c.Unit != "" && slices.ContainsFunc(c.Nodes, func(name string) bool { return hasServiceFault(d.v.Node(name), c.Unit, node.ServiceMasked) })
+}
+
 func hasServiceFault(n *view.Node, unit string, state node.ServiceState) bool {
 	return slices.Contains(n.Facts.ServiceFaults, node.ServiceFault{Unit: unit, State: state})
 }
 
 // planServices plans to restore the services of nodes for which that is all that doctor --fix has to do.
-func planServices(names []string, v *view.View) *node.Plan {
+// Masked services have a plan of their own, so that the others are restored without consent.
+func planServices(f fix, v *view.View) *node.Plan {
 	p := newPlan(v)
-	for _, name := range names {
+	for _, name := range f.nodes {
 		for _, fault := range status.FindServiceFaults(v, v.Node(name)) {
-			if rehearsal.FirstCommand(status.HowToRestore(v, v.Node(name), fault)) == howto.Tool("doctor", "--fix") {
-				p.Steps = append(p.Steps, restoreStep(name, fault))
+			isMasked := fault.State == node.ServiceMasked
+			isForFix := rehearsal.FirstCommand(status.HowToRestore(v, v.Node(name), fault)) == howto.Tool("doctor", "--fix")
+			if !isForFix || isMasked != (f.verb == fixUnmask) {
+				continue
+			}
+			p.Steps = append(p.Steps, restoreStep(name, fault))
+			if isMasked {
+				addUnmaskingHarm(p, name, fault.Unit)
 			}
 		}
 	}
@@ -71,6 +84,7 @@ func planRelease(f fix, v *view.View) *node.Plan {
 		step := restoreStep(name, node.ServiceFault{Unit: f.unit, State: node.ServiceSuspended})
 		if !hasServiceFault(v.Node(name), f.unit, node.ServiceSuspended) { // the Op resumes a unit that is both suspended and masked
 			step.What = "unmask " + f.unit + " on " + name
+			addUnmaskingHarm(p, name, f.unit)
 		} else if members := view.NamesOf(lists.Filter(v.NodesIn(view.Member), view.IsActive)); v.IsQuorate() {
 			step.Do.Postcondition = &node.Postcondition{
 				Members: v.AsMembers(lists.AppendNew(members, name)), Quorate: true, Deadline: view.FormTime(len(v.Nodes)),
@@ -79,6 +93,17 @@ func planRelease(f fix, v *view.View) *node.Plan {
 		p.Steps = append(p.Steps, step)
 	}
 	return p
+}
+
+// addUnmaskingHarm asks for consent, because no fault masks a unit. An admin has done that, for a reason that clusterctl cannot see.
+func addUnmaskingHarm(p *node.Plan, name, unit string) {
+	kind := problem.Outage
+	if slices.Contains([]string{"pcsd", "pveproxy", "spiceproxy"}, unit) { // they accept logins from the network
+		kind = problem.ExposedAccess
+	}
+	p.Notes.AddHarm(kind, problem.CodeMasked, []string{unit + "@" + name}, name,
+		howto.Step("Find out why the unit was masked first"),
+		"somebody has masked %s.service to keep it from running, and the repair will undo that", unit)
 }
 
 func restoreStep(name string, fault node.ServiceFault) node.Step {

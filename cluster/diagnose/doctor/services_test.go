@@ -34,7 +34,7 @@ func TestFixRestoresTheServicesOfAGoodBoot(t *testing.T) {
 	}
 
 	ops := firstFix(t, w, v)
-	if want := []op.Op{op.RestoreService("pvestatd"), op.RestoreService("pvescheduler"), op.RestoreService("spiceproxy")}; !slices.Equal(ops, want) {
+	if want := []op.Op{op.RestoreService("pvestatd"), op.RestoreService("pvescheduler")}; !slices.Equal(ops, want) {
 		t.Errorf("the plan has %v, want %v", ops, want)
 	}
 }

@@ -153,7 +153,7 @@ func (c *drawnCase) judgeDoctor(f blindFault, isSound func() bool, tally *blindT
 	c.T.Log(c.Ctl("doctor").Out)
 
 	wasServed := c.isServed()
-	r := c.Ctl("doctor", "--fix", "--yes")
+	r := c.Ctl("doctor", "--fix", "--yes", "--accept", "masked")
 	if c.becomes(15*time.Second, isSound) {
 		tally.Repaired++
 		return

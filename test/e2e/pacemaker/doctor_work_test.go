@@ -51,7 +51,7 @@ func TestNodeFixReleasesUnits(t *testing.T) {
 	for _, harm := range []string{"systemctl -q mask pacemaker", "systemctl -q mask --now --runtime corosync"} {
 		s.On("n3", "systemctl stop pacemaker; "+harm) // the stop of a masked unit would kill Pacemaker, and get the node fenced
 		s.Must(cli.ExitBad, "status")
-		t.Log(s.Ctl("doctor", "--fix", "--yes"))
+		t.Log(s.Ctl("doctor", "--fix", "--yes", "--accept", "masked"))
 		s.GoodStatus()
 	}
 
