@@ -61,6 +61,8 @@ func (c *Client) Apply(ctx context.Context, seeds []node.PlanNode, s ApplySpec) 
 	_, err := c.queued(ctx, q, func(t *Task, _ map[string]node.Node) error { return run.try(ctx, t) })
 	if err != nil {
 		err = run.result.stoppedAt(run.done, err)
+	} else if !s.CheckOnly && run.done == len(run.result.Plans) {
+		c.reportUndone(run.result.Warnings)
 	}
 	return run.result, err
 }

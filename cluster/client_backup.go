@@ -194,8 +194,10 @@ func (c *Client) checkOldAddress(ctx context.Context, r *planner.Restoring, targ
 	case err == nil && !f.IsParked:
 		r.CheckNotOld(&ps, f)
 	case err != nil && !isUnreachable(err):
-		c.warn(problem.New(problem.Warning, problem.CodeExists, target.Name, howto.Step("Make sure that the old node is powered off"),
-			"a machine responds at the node's old address %s, but could not be identified", target.Addresses[0]))
+		ps.AddNote(problem.Harmless("the restored cluster has a new key, and starts no resource, guest or job"),
+			problem.CodeExists, target.Name, howto.Step("Make sure that the old node is powered off"),
+			"a machine responds at the node's old address %s, but could not be identified", target.Addresses[0])
+		c.warn(ps[0])
 	}
 	return ps.Err()
 }

@@ -199,6 +199,7 @@ func (r *taskRun) replanAndExecute(ctx context.Context, command string) error {
 	}
 
 	t.Plan.Command = command
+	t.Plan.Notes = slices.Concat(r.preparation.Undone(), t.Plan.Notes)
 	t.Plan.Accept(accepted...)
 	if err := r.client.checkConsent(t.Plan); err != nil {
 		return err

@@ -78,10 +78,13 @@ func (p *Plan) CheckConnectivity(ctx context.Context, facts []*Facts, nodes map[
 	})
 	var ps problem.Problems
 	for _, failed := range problem.ProblemsOf(err) {
-		failed.Severity = problem.Warning // if the fault matters, the plan fails on it as well
-		ps = append(ps, failed)
+		ps = append(ps, failed.AsNote(untestedPath()))
 	}
 	return append(ps, lostPackets(answers)...)
+}
+
+func untestedPath() problem.Reason {
+	return problem.Harmless("the plan waits for the nodes to connect, and is rolled back if they do not")
 }
 
 // sendFrom sends the packets of one node, and returns the answers.
@@ -197,9 +200,9 @@ func lostPackets(answers map[TestPacket]string) problem.Problems {
 	slices.Sort(links)
 	var ps problem.Problems
 	for _, l := range links {
-		say := func(kind string, severity problem.Severity, remedy howto.Remedy, format string) {
+		note := func(kind string, remedy howto.Remedy, format string) {
 			for _, g := range GroupTroubles(kinds[fmt.Sprintf("%d %s", l, kind)]) {
-				ps = append(ps, problem.New(severity, problem.CodePort, g.Node, remedy, format, l, g.Where))
+				ps.AddNote(untestedPath(), problem.CodePort, g.Node, remedy, format, l, g.Where)
 			}
 		}
 		port := func(kind string) int {
@@ -209,7 +212,9 @@ func lostPackets(answers map[TestPacket]string) problem.Problems {
 			return 0
 		}
 		refuse := func(kind, remedy, format string) {
-			say(kind, problem.Error, howto.Join(howto.Say(remedy), howto.Or("Use --skip-check to skip this test")), format)
+			for _, g := range GroupTroubles(kinds[fmt.Sprintf("%d %s", l, kind)]) {
+				ps.Add(problem.CodePort, g.Node, howto.Join(howto.Say(remedy), howto.Or("Use --skip-check to skip this test")), format, l, g.Where)
+			}
 		}
 		const allowPort = "Allow UDP port %d in every firewall between the nodes."
 		refuse("no neighbour", "Check the cables, the VLANs and the address.",
@@ -218,13 +223,13 @@ func lostPackets(answers map[TestPacket]string) problem.Problems {
 			"link %d: no connectivity %s: no route to host, or rejected by a firewall")
 		refuse("rejected", fmt.Sprintf(allowPort, port("rejected")),
 			"link %d: no connectivity %s: packets are rejected by a firewall or router")
-		say("untested", problem.Warning, howto.Step(fmt.Sprintf("Make sure that UDP port %d is allowed", port("untested"))),
+		note("untested", howto.Step(fmt.Sprintf("Make sure that UDP port %d is allowed", port("untested"))),
 			"link %d: cannot test connectivity %s: the port is in use by corosync, and the alternate test port is blocked")
 		refuse("no firewall", fmt.Sprintf("Allow outgoing traffic to UDP port %d in the sender's firewall.", port("no firewall")),
 			"link %d: the sender's firewall is blocking packets %s")
 		refuse("no port", fmt.Sprintf(allowPort, port("no port")),
 			"link %d: the corosync UDP port is blocked %s, although another port is reachable")
-		say("silent", problem.Warning,
+		note("silent",
 			howto.Step("A firewall may be dropping the test packets or their replies. To test the link, run", howto.Tool("check")),
 			"link %d: could not confirm connectivity %s")
 	}

@@ -100,7 +100,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	}
 	for i, p := range *ps {
 		if p.Code == problem.CodeUnfinished { // an upgrade may be paused for days
-			(*ps)[i].Severity = problem.Warning
+			(*ps)[i] = p.AsNote(problem.Harmless("a backup only reads the files, which an operation never leaves half-written"))
 		}
 	}
 	if len(sources) == 0 {
@@ -114,7 +114,7 @@ func findSources(ps *problem.Problems, v *view.View) []*source {
 	case view.UnknownQuorum:
 		for _, s := range sources {
 			if cause := s.Facts.NoAnswer(); cause != nil {
-				ps.Report(true, *cause)
+				*ps = append(*ps, cause.AsUndone())
 			}
 		}
 		ps.AddUndone(problem.CodeNoAnswer, "", howto.Step("For details, run", howto.Tool("status")),

@@ -213,7 +213,8 @@ func (c *Comparison) compareLeavers() (dead, alive []Step) {
 			continue
 		}
 		if !c.options.Prune {
-			c.Kept.Warn(problem.CodeDifferent, n.Name, howto.Step("Add the node to the file, or use --prune to remove it from the cluster"),
+			c.Kept.AddNote(problem.Harmless("without --prune, apply removes nothing"),
+				problem.CodeDifferent, n.Name, howto.Step("Add the node to the file, or use --prune to remove it from the cluster"),
 				"the node is not listed in the cluster file")
 			continue
 		}

@@ -44,14 +44,15 @@ func (c *Comparison) compareLinks() []Step {
 		case len(want) == 0 || slices.Contains(want, link):
 		case !c.file.listsAllLinks():
 			if c.options.Prune {
-				c.Kept.Warn(problem.CodeDifferent, "", howto.Step("To remove the link, list the remaining links in the top-level links section"),
+				c.Kept.AddUndone(problem.CodeDifferent, "", howto.Step("To remove the link, list the remaining links in the top-level links section"),
 					"%s will not be removed, because the file has no links section and some nodes in it have no addresses", what)
 			}
 		case c.options.Prune:
 			c.differ(fmt.Sprint("links.", link), what, "", "%s is not listed in the cluster file", what)
 			remove = append(remove, Step{Kind: RemoveLink, What: "remove " + what, Link: c.options.linkRequest(link)})
 		default:
-			c.Kept.Warn(problem.CodeDifferent, "", howto.Step("Add the link to the file, or use --prune to remove it from the cluster"),
+			c.Kept.AddNote(problem.Harmless("without --prune, apply removes nothing"),
+				problem.CodeDifferent, "", howto.Step("Add the link to the file, or use --prune to remove it from the cluster"),
 				"%s is not listed in the cluster file", what)
 		}
 	}

@@ -85,7 +85,7 @@ func Uncertainties(v *view.View) problem.Problems {
 		advice.CheckIdle(&ps, facts, facts.Node)
 	}
 	for i := range ps {
-		ps[i].Severity = problem.Warning
+		ps[i] = ps[i].AsNote(problem.Harmless("the command has found the cluster in this state, and changes nothing"))
 	}
 	return ps
 }

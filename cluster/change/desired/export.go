@@ -48,7 +48,9 @@ func Export(s Source) (*File, problem.Problems) {
 }
 
 func (x *exporter) leaveOut(what, why string) {
-	x.warnings.Warn(problem.CodeConfFile, "", howto.None, "%.200q was not exported: %s", what, why)
+	x.warnings.AddNote(problem.Harmless("export changes nothing, and apply removes what a file lacks only with --prune"),
+		problem.CodeConfFile, "", howto.Step("Keep this in mind if you create another cluster from the file, or use apply --prune"),
+		"%.200q was not exported: %s", what, why)
 }
 
 // entriesWithParked returns the nodelist with the parked nodes, so that parking does not change the file.
@@ -152,7 +154,8 @@ func (x *exporter) exportSettings() {
 func (x *exporter) keepSetting(s Setting) {
 	x.file.Conf = append(x.file.Conf, s)
 	if secret.IsCommandKey(s.Path.Name()) {
-		x.warnings.Warn(problem.CodeConfFile, "", howto.Step("Check the command for passwords before sharing the file"),
+		x.warnings.AddNote(problem.Harmless("export shows the command only to the admin, who can read it in corosync.conf"),
+			problem.CodeConfFile, "", howto.Step("Check the command for passwords before sharing the file"),
 			"%.200q was exported with its full command line", s.Path.String())
 	}
 }

@@ -204,7 +204,7 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 		}
 	}
 	if lacks := e.Lacks(m.extras); len(lacks) > 0 && e.Distribution == nil {
-		ps.Warn(problem.CodeLeftToDo, name, howto.Say(fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks))),
+		ps.AddUndone(problem.CodeLeftToDo, name, howto.Say(fmt.Sprintf("Install %s on the node manually.", problem.AndList(lacks))),
 			"some packages used by the other nodes are missing, and automatic installation is not supported on %s", m.facts.OS)
 	}
 	if !e.Synchronized {
@@ -212,7 +212,8 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 		if e.Distribution != nil {
 			remedy = howto.Step("Set up NTP on the node", howto.Shell(e.Distribution.SynchronizeCommand()))
 		}
-		ps.Warn(problem.CodeClock, name, remedy, "the system clock is not synchronized")
+		ps.AddNote(problem.Harmless("the clock is not changed, and a join is refused if the clocks differ"),
+			problem.CodeClock, name, remedy, "the system clock is not synchronized")
 	}
 	for _, ports := range m.ports {
 		if f := e.BlockedBy(ports); f != nil {
@@ -225,7 +226,7 @@ func (m *bareMachine) checkFit(ps *problem.Problems) {
 				}
 				remedy = opening.HowTo().Reworded(forTCP)
 			}
-			ps.Warn(problem.CodeFirewall, name, remedy,
+			ps.AddUndone(problem.CodeFirewall, name, remedy,
 				"a firewall is blocking %s, and clusterctl cannot determine which tool manages the rules (%s)", ports, f)
 		}
 	}
@@ -242,13 +243,14 @@ func repositoryName(what string) string {
 func noteLeftovers(ps *problem.Problems, f *node.Facts) {
 	own, live := planner.ClusterOf(f)
 	const remedy = "To use this machine in a cluster, run `create` or `add` with --force, which renames the old files to .bak."
+	isUntouched := problem.Harmless("prepare neither uses nor changes these files")
 	switch {
 	case live > 0: // it is in use
 	case own != "":
-		ps.Warn(problem.CodeOtherCluster, f.Node, howto.Say(remedy), "%s is left over from cluster %s", node.ConfPath, own)
+		ps.AddNote(isUntouched, problem.CodeOtherCluster, f.Node, howto.Say(remedy), "%s is left over from cluster %s", node.ConfPath, own)
 	case f.Conf.IsOfCluster():
-		ps.Warn(problem.CodeOtherCluster, f.Node, howto.Say(remedy), "%s is left over from an unnamed cluster", node.ConfPath)
+		ps.AddNote(isUntouched, problem.CodeOtherCluster, f.Node, howto.Say(remedy), "%s is left over from an unnamed cluster", node.ConfPath)
 	case f.Key.Exists:
-		ps.Warn(problem.CodeKeyExists, f.Node, howto.Say(remedy), "%s is left over from a previous cluster", node.KeyPath)
+		ps.AddNote(isUntouched, problem.CodeKeyExists, f.Node, howto.Say(remedy), "%s is left over from a previous cluster", node.KeyPath)
 	}
 }

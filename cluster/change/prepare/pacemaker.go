@@ -97,7 +97,7 @@ func (m *bareMachine) addPacemaker() {
 func (m *bareMachine) needPacemaker(member *node.Facts, installed []string) {
 	m.addPacemaker()
 	if majorRelease.FindString(member.OS) != majorRelease.FindString(m.facts.OS) {
-		m.notes.Warn(problem.CodeLeftToDo, m.facts.Node, howto.Step("Install the cluster's resource agents and fence agents on the node manually"),
+		m.notes.AddUndone(problem.CodeLeftToDo, m.facts.Node, howto.Step("Install the cluster's resource agents and fence agents on the node manually"),
 			"the node runs a different distribution from %s (%s), so the same packages will not be installed", member.Node, member.OS)
 		return
 	}

@@ -186,6 +186,9 @@ func (p *Preparation) Installs() bool {
 	return slices.ContainsFunc(p.plan.Steps, func(s node.Step) bool { return op.Means(op.RunsPackageManager, s.Do.Ops...) })
 }
 
+// Undone returns what the preparation leaves to the admin.
+func (p *Preparation) Undone() problem.Problems { return p.notes.Undone() }
+
 // ShowIn returns a copy of plan that begins with the steps and warnings of the preparation. It
 // is for approval and --dry-run: these steps have no operations.
 func (p *Preparation) ShowIn(plan *node.Plan) *node.Plan {

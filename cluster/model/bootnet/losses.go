@@ -77,20 +77,21 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 	return losses
 }
 
-// Warn adds the Losses to ps as warnings.
+// Warn adds the Losses to ps as findings of a report. Plans use Refuse.
 func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
 		ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 	}
 }
 
-// Refuse adds the certain Losses to ps as harms, and the others as warnings.
+// Refuse adds the certain Losses to ps as harms, and the others as notes.
 func (c Config) Refuse(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
 	for _, l := range c.Losses(n, addresses...) {
 		if l.IsCertain {
 			ps.AddHarm(problem.Outage, problem.CodeAddressAtBoot, []string{n.Name}, n.Name, l.remedy(), "%s", l.Message)
 		} else {
-			ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+			ps.AddNote(problem.Harmless("the node has the address already, the plan does not change how it gets it, and nothing shows a loss"),
+				problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 		}
 	}
 }

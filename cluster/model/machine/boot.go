@@ -162,7 +162,7 @@ func (b Boot) checkScripts(news string, hasNews func(string) bool) (refused []se
 	return refused
 }
 
-// WarnOfUnsavedAddresses notes in a plan which of its new ring addresses will be gone after the next boot.
+// WarnOfUnsavedAddresses adds a harm to a plan if one of its new ring addresses will be gone after the next boot.
 func WarnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.Node, nodes map[string]node.Node) {
 	if !slices.ContainsFunc(machines, func(n view.Node) bool { return n.Facts.HasNetworkManager }) {
 		return
@@ -181,7 +181,7 @@ func WarnOfUnsavedAddresses(ctx context.Context, p *node.Plan, machines []view.N
 	gaining := lists.Filter(machines, func(n view.Node) bool { return len(gained[n.Name]) != 0 })
 	configs := bootnet.Read(ctx, gaining, nodes)
 	for _, n := range gaining {
-		configs[n.Name].Warn(&p.Notes, &n, gained[n.Name]...)
+		configs[n.Name].Refuse(&p.Notes, &n, gained[n.Name]...)
 	}
 }
 

@@ -149,7 +149,8 @@ func CheckSideBySide(ps *problem.Problems, facts []*node.Facts) {
 			ps.Add(problem.CodeVersionMix, "", howto.Step("Install the same major version of corosync on all nodes"),
 				"incompatible corosync versions: %s", problem.AndList(texts))
 		} else {
-			ps.Warn(problem.CodeVersionMix, "", howto.Step("Install the same version of corosync on all nodes"),
+			ps.AddNote(problem.Harmless("releases of one major version work together, as in every rolling upgrade"),
+				problem.CodeVersionMix, "", howto.Step("Install the same version of corosync on all nodes"),
 				"corosync versions differ: %s", problem.AndList(texts))
 		}
 	}

@@ -225,7 +225,8 @@ func CheckMTUs(ps *problem.Problems, nodes, listed []corosyncconf.Node, facts []
 			if mtu := mtuOf(n); mtu > 0 && usual > 0 && mtu != usual {
 				remedy := howto.Join(howto.Step("Set the same MTU on all interfaces and switches that the link uses"),
 					howto.Step("To measure the path MTU, run", howto.Tool("check")))
-				ps.Warn(problem.CodeMTU, n.Label(), remedy,
+				ps.AddNote(problem.Harmless("no MTU is changed, and a plan is rolled back unless the nodes form one membership"),
+					problem.CodeMTU, n.Label(), remedy,
 					"link %d: MTU mismatch (%d on this node, %d on %s); large packets may be dropped",
 					link, mtu, usual, problem.NamesOrCount(names[usual]))
 			}
@@ -280,7 +281,8 @@ func CompareLinkNICs(ps *problem.Problems, name string, byLink map[int][]string)
 	for i, first := range links {
 		for _, second := range links[i+1:] {
 			if shared := nic.Common(byLink[first], byLink[second]); len(shared) > 0 {
-				ps.Warn(problem.CodeShared, name, howto.Step("Move one of the links to a different interface"),
+				ps.AddNote(problem.Harmless("two links on one NIC are no less reliable than a single link"),
+					problem.CodeShared, name, howto.Step("Move one of the links to a different interface"),
 					"links %d and %d share %s, so a single NIC failure can take down both", first, second, problem.AndList(shared))
 			}
 		}

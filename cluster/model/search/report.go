@@ -99,9 +99,10 @@ func RefuseFailure(ps *problem.Problems, name string, err error) {
 // Leftovers returns warnings for what a search has found after the change.
 func (r Result) Leftovers() problem.Problems {
 	const remedy, most = "Check whether this reference needs to be updated.", 20
+	wasJudged := problem.Harmless("the plan has searched the same places, and asked for consent to each reference that something needs")
 	var ps problem.Problems
 	for _, s := range r.Settings {
-		ps.Warn(problem.CodeLeftToDo, "", howto.Say(remedy), "%s still refers to %s", s, problem.AndList(s.Words()))
+		ps.AddNote(wasJudged, problem.CodeLeftToDo, "", howto.Say(remedy), "%s still refers to %s", s, problem.AndList(s.Words()))
 	}
 	var others []string
 	for _, f := range ByFile(r.Lines) {
@@ -109,13 +110,14 @@ func (r Result) Leftovers() problem.Problems {
 			others = append(others, f[0].Path)
 			continue
 		}
-		ps.Warn(problem.CodeLeftToDo, "", howto.Say(remedy), "%s still refers to %s", f, problem.AndList(f.Words()))
+		ps.AddNote(wasJudged, problem.CodeLeftToDo, "", howto.Say(remedy), "%s still refers to %s", f, problem.AndList(f.Words()))
 	}
 	if len(others) > 0 {
-		ps.Warn(problem.CodeLeftToDo, "", howto.None, "more references were found in %s", problem.AndList(others))
+		ps.AddNote(wasJudged, problem.CodeLeftToDo, "", howto.Step("Check whether these files need to be updated"),
+			"more references were found in %s", problem.AndList(others))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Failures)) {
-		ps.Warn(problem.CodeSearchFailed, name, howto.Step("Search the node's configuration manually"),
+		ps.AddNote(wasJudged, problem.CodeSearchFailed, name, howto.Step("Search the node's configuration manually"),
 			"cannot search for remaining references: %v", r.Failures[name])
 	}
 	return ps

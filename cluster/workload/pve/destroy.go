@@ -26,7 +26,8 @@ func CheckDestroy(v *view.View, ps *problem.Problems) {
 		}
 	}
 	if len(guests) > 0 {
-		ps.Warn(problem.CodeUnmanaged, "", howto.Step("Set onboot for the guests that should start when their node boots"),
+		ps.AddNote(problem.Harmless("the guests keep running, and HA cannot exist without the cluster that the admin destroys"),
+			problem.CodeUnmanaged, "", howto.Step("Set onboot for the guests that should start when their node boots"),
 			"HA will be disabled; these guests will stay on their nodes without HA protection: %s", problem.AndList(guests))
 	}
 }

@@ -121,7 +121,8 @@ func PlanRename(v *view.View, p *node.Plan, files map[string]string, from, to st
 		})
 	}
 	if slices.Contains(edited, "replication.cfg") {
-		p.Notes.Warn(problem.CodeLeftToDo, "",
+		p.Notes.AddNote(problem.Harmless("a full sync only takes longer, and the guests keep running"),
+			problem.CodeLeftToDo, "",
 			howto.Step("After the rename, check the replication jobs on each node", howto.OnEvery("pvesr status")),
 			"replication state is stored by node name, so jobs that replicate to %s may start with a full sync", to)
 	}
@@ -157,7 +158,11 @@ func WarnOfNewHome(ps *problem.Problems, v *view.View, n *view.Node, from, to st
 	}
 	shared := v.PVEMember().PVE
 	if _, exists := shared.Homes[to]; exists {
-		ps.Warn(problem.CodeLeftover, n.Name,
+		kind := problem.ExposedAccess // another machine has had these keys and rules
+		if len(guest.FilesOn(shared, to)) > 0 {
+			kind = problem.RunsTwice
+		}
+		ps.AddHarm(kind, problem.CodeLeftover, []string{to}, n.Name,
 			howto.If("If the directory is left over from another machine, purge it first", howto.Tool("delnode", "--purge", to)),
 			"/etc/pve/nodes/%s already exists; the node will take over the guests, keys, settings and firewall rules in that directory", to)
 	}

@@ -244,7 +244,8 @@ systemctl start pve-firewall`)
 	s.Await("the firewall protects the VM", func() bool { return strings.Contains(s.On("n3", listRules), "--dport 22") })
 	rules := s.On("n3", listRules)
 
-	join := fmt.Sprintf("clusterctl --yes join %s --link0 %s --keep-guests %s 2>&1", s.letLogIn("n3"), s.Node("n3").Addr(1), acceptBackups)
+	join := fmt.Sprintf("clusterctl --yes join %s --link0 %s --keep-guests %s --accept guests:firewall 2>&1",
+		s.letLogIn("n3"), s.Node("n3").Addr(1), acceptBackups)
 	out := s.On("n3", join)
 	t.Log(out)
 	s.Mentions(site.Result{Out: out}, "the firewall for vm:100 may be inactive for a few seconds")

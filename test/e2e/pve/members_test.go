@@ -45,7 +45,7 @@ func TestNodePVEUnusableMembers(t *testing.T) {
 	s := newPVESite(t, 3)
 	s.On("n3", "echo PermitRootLogin no >/etc/ssh/sshd_config.d/00.conf") // sshd is not reloaded
 	create := []string{"create", "prod", "n1", "n2", "n3", "--link", s.Net(1).String()}
-	s.Mentions(s.Must(cli.ExitOK, create...),
+	s.Mentions(s.Must(cli.ExitBad, create...),
 		"n3: migration and replication to this node will fail because sshd does not allow root to log in")
 	s.On("n3", "rm /etc/ssh/sshd_config.d/00.conf")
 	s.OnEach("echo PerSourcePenalties no >/etc/ssh/sshd_config.d/penalties.conf" + reloadSSH) // many logins fail in a row

@@ -58,7 +58,7 @@ func TestNodePVENewMachine(t *testing.T) {
 pvesm add dir only --path /srv/only --content images --is_mountpoint 1
 `+disklessVM(101)+" --virtio0 only:0.001 --template 1")
 	templateStays := func(s pveSite) {
-		s.run(cli.ExitOK, drain...)
+		s.run(cli.ExitBad, drain...)
 		s.On("n1", "test -e /etc/pve/local/qemu-server/101.conf")
 		s.Must(cli.ExitOK, "undrain", "n1")
 	}

@@ -39,7 +39,8 @@ func (s *Site) CheckMoves(stop risk.Stop, guests []risk.Guest) (ps problem.Probl
 		for _, job := range s.jobsOf(g.ID) {
 			risks = append(risks, job.unread...)
 			if fault := s.findJobFault(job, g.From); fault.Message != "" && slices.Contains(targets, job.target) {
-				ps.Warn(problem.CodeNoReplica, g.From, fault.Remedy, "%s may fail to migrate: %s", g.ID, fault.Message)
+				ps.AddNote(problem.Harmless("a guest whose migration fails keeps running, and the plan waits for it before the node goes down"),
+					problem.CodeNoReplica, g.From, fault.Remedy, "%s may fail to migrate: %s", g.ID, fault.Message)
 			}
 		}
 	}

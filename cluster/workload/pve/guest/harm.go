@@ -56,7 +56,8 @@ func ReadSiteForHarm(ctx context.Context, ps *problem.Problems, v *view.View, no
 
 	inventory, err := ReadInventoryForFailures(ctx, v, nodes)
 	if err != nil {
-		ps.Warn(problem.CodeNotKnown, "", howto.Step("Afterwards, check that a backup job covers each guest"),
+		ps.AddHarm(problem.LostData, problem.CodeNotKnown, []string{"backups"}, "",
+			howto.Step("Fix the error, or check yourself that a backup job will cover each guest"),
 			"cannot determine whether the guests keep their backups: %v", err)
 		return nil
 	}

@@ -358,7 +358,8 @@ func WarnOfRecovery(ps *problem.Problems, fates []Recovered, noOutage bool) {
 		risks = appendNewRisks(risks, g.Risks)
 	}
 	for _, r := range risks {
-		ps.Warn(r.Code, "", r.Remedy, "%s", r.Message)
+		ps.AddNote(problem.Harmless("the guest is down already, and a start that fails is reported"),
+			r.Code, "", r.Remedy, "%s", r.Message)
 	}
 }
 

@@ -33,10 +33,14 @@ func (p *placement) placeStopped(from string, targets []string) {
 			left = append(left, c.ID)
 			continue
 		}
+		if slices.ContainsFunc(p.stop.Shutdown, c.isNamedBy) { // the admin wants it to stay
+			continue
+		}
 		g := asOffline(c, from)
 		target, reason := p.chooseOfflineTarget(g, from, targets)
 		if target == "" {
-			p.Uncertainties.Warn(problem.CodeGuests, from, howto.None, "stopped guest %s will stay on the node: %s", c.ID, reason)
+			p.Uncertainties.AddUndone(problem.CodeGuests, from, howto.Step("Migrate the guest yourself if it is needed while the node is down"),
+				"stopped guest %s will stay on the node: %s", c.ID, reason)
 			continue
 		}
 		fate := p.moving(g, from)
@@ -44,7 +48,8 @@ func (p *placement) placeStopped(from string, targets []string) {
 		p.Guests = append(p.Guests, fate)
 	}
 	if len(left) > 0 {
-		p.Uncertainties.Warn(problem.CodeGuests, from, howto.Step("Use --stopped to migrate these guests as well"),
+		p.Uncertainties.AddNote(problem.Harmless("these guests are not running, and nothing about them changes"),
+			problem.CodeGuests, from, howto.Step("Use --stopped to migrate these guests as well"),
 			"these stopped guests and templates will stay on the node and be unavailable while it is down: %s", problem.AndList(left))
 	}
 }
@@ -53,8 +58,6 @@ func (p *placement) chooseOfflineTarget(g Running, from string, targets []string
 	switch {
 	case p.HA.FindGuest(g.ID) >= 0:
 		return "", "the guest is managed by HA and can only be moved with ha-manager migrate"
-	case slices.ContainsFunc(p.stop.Shutdown, g.isNamedBy):
-		return "", "the guest matches --shutdown"
 	case g.Lock != "":
 		return "", "the guest is locked (" + g.Lock + ")"
 	case g.IsTemplate && p.hasLinkedClones(g.Config, p.hostOf(from)):

@@ -47,7 +47,9 @@ func (s *Site) MigrationRisks(fates []risk.Guest, stopping []string) (risks []ri
 		risks = appendNewRisks(risks, d.risks)
 		if reason := s.Inventory.whyNoLogin(fate.To, fate.From); reason != "" && !slices.Contains(noWayBack, reason) {
 			noWayBack = append(noWayBack, reason)
-			warnings.Warn(problem.CodeLogin, fate.From, howto.None, "guests may not be able to migrate back to this node: %s", reason)
+			warnings.AddNote(problem.Harmless("a guest that cannot migrate back keeps running on the other node"),
+				problem.CodeLogin, fate.From, howto.Step("To find the cause, run", howto.Tool("doctor")),
+				"guests may not be able to migrate back to this node: %s", reason)
 		}
 	}
 	if len(changingVendor) > 0 {

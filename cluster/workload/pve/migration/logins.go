@@ -191,7 +191,7 @@ const (
 func WarnOfRootLogin(ps *problem.Problems, j *view.Joining) {
 	for _, f := range j.Facts {
 		if f.PVE != nil && f.PVE.RefusesRoot {
-			ps.Warn(problem.CodeLogin, f.Node, howto.Say(howToAllowRoot),
+			ps.AddUndone(problem.CodeLogin, f.Node, howto.Say(howToAllowRoot),
 				"migration and replication to this node will fail because %s", rootRefusedMessage)
 		}
 	}

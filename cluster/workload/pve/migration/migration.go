@@ -276,7 +276,9 @@ func Addrs(v *view.View, network string) (map[string][]netip.Addr, problem.Probl
 			continue
 		}
 		if n.Facts == nil {
-			ps.Warn(problem.CodeUnreachable, n.Name, howto.None, "the node is unreachable, so its address in %s is unknown", network)
+			ps.AddNote(problem.Harmless("without such an address, a migration to the node fails before the guest is touched"),
+				problem.CodeUnreachable, n.Name, howto.If("When the node is back, check its address", howto.Tool("pve", "migration", "show")),
+				"the node is unreachable, so its address in %s is unknown", network)
 			continue
 		}
 		switch found := machine.InNetwork(n.Facts, p); len(found) {
@@ -321,55 +323,24 @@ func (m Settings) networkGiven() string {
 
 // warnOfOddities warns of settings in the file that have no effect or are out of date.
 func (m Settings) warnOfOddities(ps *problem.Problems) {
+	wasThere := problem.Harmless("the line was in the file before, and its effect does not change")
 	if m.Err != nil {
 		set := []string{"pve", "migration", "set", "--type", m.Type}
 		if network := m.networkGiven(); network != "" {
 			set = append(set, "--network", network)
 		}
-		ps.Warn(problem.CodeMigration, "", howto.Step("Replace the invalid setting", howto.Tool(set...)),
+		ps.AddNote(wasThere, problem.CodeMigration, "", howto.Step("Replace the invalid setting", howto.Tool(set...)),
 			"%s: Proxmox VE ignores %q: %v", node.PVEDatacenterPath, "migration: "+m.Text, m.Err)
 	}
 	switch {
 	case m.Legacy == "":
 	case m.Text != "" && m.Err == nil:
-		ps.Warn(problem.CodeMigration, "", howto.Step("Remove the migration_unsecure line"),
+		ps.AddNote(wasThere, problem.CodeMigration, "", howto.Step("Remove the migration_unsecure line"),
 			"%s: migration_unsecure is ignored because migration is also set", node.PVEDatacenterPath)
 	default:
-		ps.Warn(problem.CodeMigration, "",
+		ps.AddNote(wasThere, problem.CodeMigration, "",
 			howto.Step("Switch to the current setting", howto.Tool("pve", "migration", "set", "--type", m.Type)),
 			"%s: migration_unsecure is a deprecated setting from Proxmox VE 4", node.PVEDatacenterPath)
-	}
-}
-
-// warnOfDropped warns of options that the change removes. It removes an option if Proxmox
-// VE ignored the whole line because of it.
-func (m Settings) warnOfDropped(ps *problem.Problems, was Settings) {
-	var gone []string
-	for part := range strings.SplitSeq(was.Text, ",") {
-		key, _, named := strings.Cut(strings.TrimSpace(part), "=")
-		if named && key != "type" && (key != "network" || m.Network == "") && m.Text != was.Text {
-			gone = append(gone, strings.TrimSpace(part))
-		}
-	}
-	if was.Err != nil && len(gone) > 0 {
-		ps.Warn(problem.CodeMigration, "", howto.None,
-			"%s: %s will be removed from the migration setting, because Proxmox VE would otherwise ignore the whole line", node.PVEDatacenterPath,
-			problem.AndList(gone))
-	}
-}
-
-// checkMigrationNetwork refuses a network in which some node cannot receive guests. "" is
-// the cluster's own network, in which every node has an address.
-func checkMigrationNetwork(v *view.View, ps *problem.Problems, network string) {
-	if network != "" {
-		_, found := Addrs(v, network)
-		*ps = append(*ps, found...)
-		return
-	}
-	for _, n := range v.Nodes {
-		if n.Conf != nil && n.Facts == nil {
-			ps.Warn(problem.CodeUnreachable, n.Name, howto.None, "the node is unreachable; continuing without it")
-		}
 	}
 }
 
@@ -395,12 +366,11 @@ func Plan(s Spec, v *view.View) (*node.Plan, Settings, error) {
 	var is Datacenter
 	now := Settings{Network: s.Network}
 	if f != nil {
-		was := ParseDatacenter(f.PVE.Datacenter)
-		is = was.withMigration(s)
+		is = ParseDatacenter(f.PVE.Datacenter).withMigration(s)
 		now = is.ReadMigration()
-		now.warnOfDropped(&ps, was.ReadMigration())
 	}
-	checkMigrationNetwork(v, &ps, now.Network) // also check a network that was ignored so far: it counts as soon as a type is set
+	_, found := Addrs(v, now.Network) // also check a network that was ignored so far: it counts as soon as a type is set
+	ps = append(ps, found...)
 	if err := ps.Err(); err != nil {
 		return nil, Settings{}, err
 	}

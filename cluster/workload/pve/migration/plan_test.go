@@ -45,17 +45,14 @@ func TestMigrationIsSetOnEveryNode(t *testing.T) {
 	}
 }
 
-// What was wrong with the line is told, and does not stay in it.
-func TestMigrationTellsWhatItDrops(t *testing.T) {
+func TestMigrationDropsAnOptionThatVoidsTheLine(t *testing.T) {
 	w := clustertest.WithPVE(t, 3, 3)
 	w.Machine("n1").SetShared("datacenter.cfg", "migration: secure,foo=1\n")
 	p, now, err := dryrun.SetMigration(migration.Spec{Type: "insecure"}, w.View(t))
 	if err != nil || now.Type != "insecure" || now.Err != nil {
 		t.Fatalf("%+v, %v", now, err)
 	}
-	const want = "/etc/pve/datacenter.cfg: foo=1 will be removed from the migration setting, " +
-		"because Proxmox VE would otherwise ignore the whole line"
-	if len(p.Notes) != 1 || p.Notes[0].Message != want {
+	if len(p.Notes) != 0 || !strings.Contains(p.Diff, "-migration: secure,foo=1") {
 		t.Errorf("%v", p.Notes)
 	}
 }
@@ -137,7 +134,7 @@ func TestMigrationIsSetWithoutANodeThatIsAway(t *testing.T) {
 	v.Nodes[2].Facts, v.Nodes[2].Err = nil, errors.New("no route to host")
 	for _, s := range []migration.Spec{{Network: "10.0.2.0/24"}, {Type: "insecure"}} {
 		p, _, err := dryrun.SetMigration(s, v)
-		if err != nil || len(p.Steps) != 1 || !slices.ContainsFunc(p.Notes, func(p problem.Problem) bool { return p.Node == "n3" }) {
+		if err != nil || len(p.Steps) != 1 || p.Notes.HasCode(problem.CodeUnreachable, "n3") != (s.Network != "") {
 			t.Errorf("%v, %v", p, err)
 		}
 	}

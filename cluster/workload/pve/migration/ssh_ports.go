@@ -114,7 +114,7 @@ func WarnOfSSHPorts(ctx context.Context, ps *problem.Problems, members *view.Vie
 			if f.Script != "" {
 				f.Remedy = howto.Step("On "+f.Node+", set the port for the addresses of those nodes", howto.On(f.Node, f.Script))
 			}
-			ps.Warn(f.Code, f.Node, f.Remedy, "migration and replication will fail because %s", f.Message)
+			ps.AddUndone(f.Code, f.Node, f.Remedy, "migration and replication will fail because %s", f.Message)
 		}
 	}
 }

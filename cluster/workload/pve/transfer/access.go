@@ -56,15 +56,18 @@ func (t *transfer) addAccess() {
 	t.subjects = slices.Concat(a.users, a.tokens)
 	if len(t.subjects) > 0 {
 		t.added = append(t.added, "its users")
-		remedy := howto.None
-		if slices.ContainsFunc(a.users, func(user string) bool { return strings.HasSuffix(user, "@pam") }) {
-			remedy = howto.Step("A pam user stands for the Linux account of that name on every node, so check who owns those accounts")
-		}
-		t.warn(remedy, "these users and API tokens will be able to log in to the cluster: %s; their permissions will be limited to %s",
+		t.note(problem.Harmless("they keep their own credentials, and any right that they would gain is a harm of its own"),
+			howto.Step("Remove those that the cluster does not need before the join"),
+			"these users and API tokens will be able to log in to the cluster: %s; their permissions will be limited to %s",
 			problem.AndList(t.subjects), cmp.Or(problem.AndList(targets), "nothing"))
 	}
+	if pam := lists.Filter(a.users, func(user string) bool { return strings.HasSuffix(user, "@pam") }); len(pam) > 0 {
+		t.addHarm(problem.ExposedAccess, problem.CodeGuestRights, pam, howto.Step("Check who owns the Linux accounts of these names on each node"),
+			"whoever has a Linux account of the same name on any node will be able to log in as %s", problem.AndList(pam))
+	}
 	if len(a.narrowed) > 0 {
-		t.warn(howto.If("If they should manage the disks of all nodes on that storage, grant their roles again after the join"),
+		t.note(problem.Harmless("they keep their rights to the disks of their own guests, and gain none"),
+			howto.If("If they should manage the disks of all nodes on that storage, grant their roles again after the join"),
 			"%s will lose the roles that control all volumes of a storage, and keep access only to those of their own guests",
 			problem.AndList(a.narrowed))
 	}

@@ -109,7 +109,8 @@ func (t *transfer) planArrival(members *view.View) []view.Transfer {
 		guests := problem.AndList(pinned[homes])
 		parts = append(parts, fmt.Sprintf("restrict %s to %s, because other nodes lack the disks or devices", guests, homes))
 		if t.usesHARules() && len(t.releases) < len(t.allHomes) { // a node has not answered
-			t.warn(howto.If("If any node still runs Proxmox VE 8, upgrade it before the join"),
+			t.addHarm(problem.Outage, problem.CodeGuests, pinned[homes],
+				howto.If("If any node still runs Proxmox VE 8, upgrade it before the join"),
 				"an HA rule will restrict %s to %s, but it has no effect while the HA master runs Proxmox VE 8", guests, homes)
 		}
 	}

@@ -47,7 +47,9 @@ func (t *transfer) checkFirewall() {
 			howto.If("If the joining node has no host.fw, make sure that there is no host.fw in that directory")),
 			"the nftables option in %s would change, so the firewall might not protect %s until after a restart", t.hostFirewall(), guests)
 	case own.IsEnabled():
-		t.warn(howto.None, "the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
+		t.addHarm(problem.ExposedAccess, problem.CodeGuests, []string{"firewall"},
+			howto.If("If these guests must never be unprotected, shut them down for the join"),
+			"the firewall for %s may be inactive for a few seconds while pmxcfs restarts", guests)
 	case theirs.IsEnabled():
 		t.addHarm(problem.Outage, problem.CodeGuests, enabled, howto.Step("Review the guest firewall rules first"),
 			"the firewall is enabled in the cluster, so the rules for %s will take effect, and may block traffic that passes now", guests)

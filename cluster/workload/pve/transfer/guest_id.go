@@ -188,10 +188,6 @@ func (t *transfer) howToFreeID(g pveconf.GuestFile, free string, isPossible bool
 }
 
 func (t *transfer) announceIDChange(g pveconf.GuestFile, newID string) {
-	warn := func(remedy howto.Remedy, format string, args ...any) {
-		t.ps.Warn(problem.CodeGuestID, t.machine.Node, remedy, format, args...)
-	}
-
 	how := "will get the ID " + newID
 	if t.isRunning(g) {
 		how = "will be shut down and started again with the ID " + newID
@@ -199,22 +195,26 @@ func (t *transfer) announceIDChange(g pveconf.GuestFile, newID string) {
 	if clones := t.updatedClones(g, newID); len(clones) > 0 {
 		how += fmt.Sprintf("; this also updates the configuration of %s, without a restart", problem.CountOf(len(clones), "linked clone"))
 	}
-	warn(howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.ID, how)
+	t.ps.AddNote(problem.Harmless("the admin has asked for the new ID, and so for the restart, with --guest-id"),
+		problem.CodeGuestID, t.machine.Node, howto.Step("Update any scripts and monitoring that use the old ID"), "%s %s", g.ID, how)
 
 	if len(t.data.volumesOf(g.Number, true)) > 0 {
-		warn(howto.Step("Remove the protection when you no longer need them. On storage that both sides use, some may be the other guest's"),
+		t.ps.AddNote(problem.Harmless("protected backups cannot be pruned or deleted"), problem.CodeGuestID, t.machine.Node,
+			howto.Step("Remove the protection when you no longer need them. On storage that both sides use, some may be the other guest's"),
 			"the existing backups of %s will keep the old ID and will be marked as protected, so that no job prunes them as another guest's",
 			g.ID)
 		t.checkBackupReaders(g, newID)
 	}
 	if t.memberData.mayHaveBackups(newID, "") {
-		warn(howto.Step("Check the cluster's storage", howto.On(t.member, "pvesm status")),
-			"cannot list all of the cluster's backups, so a deleted guest may have left some with the ID %s", newID)
+		t.addHarm(problem.LostData, problem.CodeGuestID, []string{g.ID}, howto.Step("Check the cluster's storage", howto.On(t.member, "pvesm status")),
+			"cannot list all of the cluster's backups, so a deleted guest may have left some with the ID %s, which a job could prune", newID)
 	}
 	if detached := t.detachedVolumes(g); len(detached) > 0 {
-		warn(howto.If("If they belong to this guest, first add them to its configuration on the node",
-			howto.Shell(g.Tool()+" rescan --vmid "+g.Number)),
-			"these volumes are not in the configuration of %s, so they will keep the old ID: %s", g.ID, problem.AndList(detached))
+		t.addHarm(problem.LostData, problem.CodeGuestID, detached,
+			howto.If("If they belong to this guest, first add them to its configuration on the node",
+				howto.Shell(g.Tool()+" rescan --vmid "+g.Number)),
+			"these volumes are not in the configuration of %s, so they will keep the old ID and could be deleted along with the other guest: %s",
+			g.ID, problem.AndList(detached))
 	}
 }
 

@@ -30,7 +30,7 @@ func TestAPlainJoinComparesTheReleases(t *testing.T) {
 	}{
 		{"the same release", "9.0", chains, false, nil},
 		{"an unknown release", "", chains, false, nil},
-		{"an older release", "8.4", "", true, nil},
+		{"an older release", "8.4", "", true, []string{"version:n2"}},
 		{"an older release and volume chains", "8.4", chains, true, []string{"version:n2"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -154,7 +154,8 @@ func (t *transfer) addJob(job pveconf.Entry) {
 		excluded := strings.Join(append(pveconf.SplitList(job.Text("exclude")), guests...), ",")
 		t.addJobEntry(job.WithID(job.ID+"-new").WithValue("exclude", excluded).WithValue("node", t.home))
 	default:
-		t.warn(howto.Step("Add new guests to the job when you create them"),
+		t.note(problem.Harmless("every guest that the job covers now stays covered"),
+			howto.Step("Add new guests to the job when you create them"),
 			"backup job %s will cover only the node's present guests, because it could prune the backups of guests that move to the node", id)
 	}
 }
@@ -262,11 +263,9 @@ func (t *transfer) checkClusterJob(job pveconf.Entry, ownJobs []pveconf.Entry, m
 	default:
 		t.changeList(pveconf.JobsFile, job, "exclude", append(pveconf.SplitList(job.Text("exclude")), atRisk...))
 		t.changed = append(t.changed, "exclude "+names+" from backup job "+job.ID)
-		t.warn(howto.Step("Check that another job covers these guests. If this retention suits them, include them after the join"),
+		t.note(problem.Harmless("the job has never covered these guests, and the loss of their own job is a harm of its own"),
+			howto.Step("Check that another job covers these guests. If this retention suits them, include them after the join"),
 			"the cluster's backup job %s will exclude %s, because it would prune their other backups (%s)", job.ID, names, retention)
-	}
-	if covered := lists.Without(guests, atRisk); len(covered) > 0 && !runsElsewhere && pveconf.IsTrue(cmp.Or(job.Text("enabled"), "1")) {
-		t.warn(howto.None, "the cluster's backup job %s will also cover %s", job.ID, problem.AndList(covered))
 	}
 }
 

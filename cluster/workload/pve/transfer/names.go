@@ -35,7 +35,8 @@ func (t *transfer) adoptStorageNames() {
 		t.renameStorage(own, theirs)
 		t.addItem(op.RenamedEntry, pveconf.StorageFile, own.ID, theirs.ID)
 		t.changed = append(t.changed, fmt.Sprintf("use the cluster's name %s for storage %s", theirs.ID, own.ID))
-		t.warn(howto.Step("Update any scripts that use the old name or its mount point"),
+		t.note(problem.Harmless("the plan updates the guests' configurations, and the volumes stay where they are"),
+			howto.Step("Update any scripts that use the old name or its mount point"),
 			"the node's storage %s is the same as the cluster's storage %s, and will have that name", own.ID, theirs.ID)
 	}
 }

@@ -66,7 +66,7 @@ func (r releases) checkMix(ps *problem.Problems, joining []*node.Facts, storage 
 				own, others[0], theirs, chains)
 			continue
 		}
-		ps.Warn(problem.CodeVersion, f.Node, remedy,
+		ps.AddHarm(problem.LostData, problem.CodeVersion, []string{f.Node}, f.Node, remedy,
 			"the node runs Proxmox VE %d and %s runs %d; each drops the storage and job options that it does not know", own, others[0], theirs)
 	}
 }

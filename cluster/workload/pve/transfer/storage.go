@@ -138,7 +138,8 @@ func (t *transfer) restrictLocalStorage() {
 	}
 
 	if len(places.unknown) > 0 {
-		t.ps.Warn(problem.CodeNotKnown, t.machine.Node, howto.If("After the join, check the node's storage", howto.Tool("doctor")),
+		t.ps.AddNote(problem.Harmless("no guest of the node uses that storage, and Proxmox VE only shows a missing one as inactive"),
+			problem.CodeNotKnown, t.machine.Node, howto.If("After the join, check the node's storage", howto.Tool("doctor")),
 			"cannot determine whether the node has the cluster's local storage %s", problem.AndList(places.unknown))
 	}
 }

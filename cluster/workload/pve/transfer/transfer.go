@@ -381,8 +381,8 @@ func (t *transfer) refuse(remedy howto.Remedy, format string, args ...any) {
 	t.ps.Add(problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
-func (t *transfer) warn(remedy howto.Remedy, format string, args ...any) {
-	t.ps.Warn(problem.CodeGuests, t.machine.Node, remedy, format, args...)
+func (t *transfer) note(reason problem.Reason, remedy howto.Remedy, format string, args ...any) {
+	t.ps.AddNote(reason, problem.CodeGuests, t.machine.Node, remedy, format, args...)
 }
 
 func (t *transfer) addHarm(kind problem.HarmKind, code problem.Code, subjects []string, remedy howto.Remedy, format string, args ...any) {
@@ -396,7 +396,9 @@ var spiceDisplay = regexp.MustCompile(`(?m)^vga:.*\b(qxl|virtio)`)
 func (t *transfer) checkGuest(planned pveconf.GuestFile) {
 	g := t.asNow(planned)
 	if t.isRunning(planned) && spiceDisplay.MatchString(t.own[planned.Path]) { // QEMU reads its certificate only when it starts
-		t.warn(howto.None, "the SPICE console of %s will not work until the guest is restarted or migrated after the join", g.ID)
+		t.note(problem.Harmless("the guest keeps running, and its other consoles work"),
+			howto.Step("If you need the console, restart or migrate the guest after the join"),
+			"the SPICE console of %s will not work until the guest is restarted or migrated after the join", g.ID)
 	}
 	if lock := configOf(t.own, planned).Lock; lock != "" && lock != "suspended" {
 		t.refuse(howto.Join(

@@ -146,7 +146,7 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 		{
 			name: "one that would do so because of the machine's vzdump.conf", own: pmxcfs.Database{"?volumes": localBackup, "?vzdump": "maxfiles: 2\n"},
 			cluster: pmxcfs.Database{"jobs.cfg": "vzdump: every\n\tall 1\n"},
-			want:    map[string]string{"jobs.cfg": "every prune-backups - keep-all=1"}, warning: "every",
+			want:    map[string]string{"jobs.cfg": "every prune-backups - keep-all=1"},
 		},
 		{
 			name: "one that would do so because of the member's", own: pmxcfs.Database{"?volumes": localBackup},
@@ -159,7 +159,7 @@ func TestGuestsBringWhatTheyUse(t *testing.T) {
 			want: map[string]string{"storage.cfg": "local content iso,vztmpl,backup,import iso,vztmpl,backup,import,images,snippets"},
 		},
 		{
-			name: "one that prunes where the machine has no backups", own: pmxcfs.Database{"?volumes": localBackup}, warning: "every",
+			name: "one that prunes where the machine has no backups", own: pmxcfs.Database{"?volumes": localBackup},
 			cluster: pmxcfs.Database{
 				"storage.cfg": installedLocal + installedLVM + pbsStorage,
 				"jobs.cfg":    "vzdump: every\n\tall 1\n\tstorage pbs\n\tprune-backups keep-last=1\n",
