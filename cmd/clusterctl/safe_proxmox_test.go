@@ -95,7 +95,8 @@ func TestNoCommandTakesQuorumFromANodeWithHAGuests(t *testing.T) {
 	s := newScriptedCluster(t, 3, "", (*sim.Machine).Virtualize).withHAGuest("n1", "")
 	s.Machine("n2").Bury()
 	s.Settle()
-	if output := s.expect(cli.ExitFailed, "delnode n3 --force --yes --accept two-node -o json"); !strings.Contains(output, `"`+string(problem.CodeFence)+`"`) {
+	output := s.expect(cli.ExitFailed, "delnode n3 --force --yes --accept two-node -o json")
+	if !strings.Contains(output, `"`+string(problem.CodeFence)+`"`) {
 		t.Error("the refusal is not about the watchdog")
 	}
 	for _, line := range []string{"stop n3", "stop n3 --poweroff", "restart n3", "reboot n3", "park n3", "separate n3"} {

@@ -143,7 +143,8 @@ func holdGuests(ps *problem.Problems, files map[string][]byte, machines []*node.
 					howto.Step("Then re-enable onboot and start the guests on the node", howto.Shell(commands+"pvenode startall"))),
 				"the node's guests will remain stopped, and onboot will be set to 0")
 		default:
-			ps.AddNote(startsNothing(), problem.CodeAfterRestore, home, howto.Step("On the node, restore the guests' disks, then start each guest with qm start or pct start"),
+			ps.AddNote(startsNothing(), problem.CodeAfterRestore, home,
+				howto.Step("On the node, restore the guests' disks, then start each guest with qm start or pct start"),
 				"the node's guests will remain stopped")
 		}
 	}
