@@ -60,11 +60,23 @@ func (c *Client) Invitations(ctx context.Context, seeds []node.PlanNode, forNode
 	}
 	defer connect.CloseAll(nodes)
 	c.warnOfSplitBrain(t.View)
+	var missed problem.Problems
 	for _, n := range t.View.Nodes {
-		if n.Facts == nil {
-			c.warnText("warning: " + n.Name + " is unreachable, so its invitations will remain open until they expire")
+		switch again := howto.Step("Run the command again when the node is back"); {
+		case n.Facts != nil:
+		case end:
+			missed.AddUndone(problem.CodeUnreachable, n.Name, again,
+				"the node is unreachable, so its invitations will remain open until they expire")
+		default:
+			missed.AddNote(problem.Harmless("listing changes nothing"), problem.CodeUnreachable, n.Name, again,
+				"the node is unreachable, so the list may be incomplete")
 		}
 	}
+	for _, p := range missed {
+		c.warn(p)
+	}
+	c.reportUndone(missed)
+
 	all, err := invite.List(ctx, nodes, forNode)
 	if end {
 		for _, inv := range all {

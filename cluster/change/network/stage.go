@@ -47,7 +47,7 @@ func planUnstage(emptyPending []*nodeChange) []node.Step {
 // planSettingAside returns the steps before and after the trials of staged files. Proxmox VE activates such a file at boot,
 // without a trial. So the file is renamed first, and no rollback brings it back: the node may be rebooted at any moment.
 func planSettingAside(ps *problem.Problems, changes []*nodeChange) (before, after []node.Step) {
-	const aside = "/etc/network/interfaces" + op.UnappliedSuffix
+	const aside = "/etc/network/interfaces.unapplied"
 	rename, drop := node.Act{}, node.Act{Soft: true}
 	for _, c := range changes {
 		if c.Pending == nil || c.view.Facts.PVE == nil {
