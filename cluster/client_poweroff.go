@@ -96,9 +96,7 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s pl
 		t.Plan = upgrade.LastResort(t.View, chosen, surveys, order, refusal)
 	}
 	t.Plan.Notes = append(t.Plan.Notes, upgrade.DeadlineNotes(start, s.Within)...)
-	for i := range t.Plan.Notes { // the deadline is the consent: a power failure would do more harm
-		t.Plan.Notes[i].Harm = ""
-	}
+	t.Plan.AcceptAll() // the deadline is the consent: a power failure would do more harm
 
 	asked := time.Now()
 	isApproved, err := c.approve(ctx, t)
@@ -119,7 +117,8 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s pl
 	switch {
 	case off.armOrJoin(ctx):
 		c.warn(problem.New(problem.Warning, problem.CodeRunning, "", howto.None,
-			"the cluster is already being powered off; that shutdown continues, and the earlier deadline applies"))
+			"the cluster is already being powered off; that shutdown continues, and the earlier deadline applies").
+			AsNote(problem.Harmless("the other call does the same job")))
 		err = off.armRemaining(ctx)
 	case refusal != nil:
 		err = off.takeOverNow(ctx)
@@ -252,8 +251,8 @@ func (p *powerOffTimers) isArmed(name string) bool {
 }
 
 func (p *powerOffTimers) warnOf(err error) {
-	for _, warning := range asWarnings(err) {
-		p.client.warn(warning)
+	for _, cause := range problem.ProblemsOf(err) {
+		p.client.warn(cause.AsNote(problem.Harmless("a node that ends up without any timer fails the command")))
 	}
 }
 
@@ -273,7 +272,8 @@ func (p *powerOffTimers) handOver(ctx context.Context) error {
 		p.warnOf(err)
 		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", howto.None,
 			"could not reconnect to all nodes; each node will begin shutting itself down in %s, as originally scheduled",
-			max(0, time.Until(p.deadline().TakeOver)).Round(time.Second)))
+			max(0, time.Until(p.deadline().TakeOver)).Round(time.Second)).
+			AsNote(problem.Harmless("the timers on the nodes keep the deadline")))
 		return p.armRemaining(ctx)
 	}
 	return p.takeOverNow(ctx)

@@ -311,6 +311,18 @@ func TestTheTimersKnowWhichMachineGoesDownLast(t *testing.T) {
 	}
 }
 
+func TestTheDeadlineAcceptsTheHarmsOfAPowerOff(t *testing.T) {
+	runInBubble(t, "five minutes", func(t *testing.T, r *powerOffRig) {
+		task, err := r.powerOff(t.Context(), 5*time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if words := task.Plan.Notes.AcceptWords(); len(words) == 0 || !slices.Equal(words, task.Plan.Accepted) {
+			t.Errorf("the harms are %q, and the plan has accepted %q", words, task.Plan.Accepted)
+		}
+	})
+}
+
 func TestThePlanOfAPowerOffNamesItsDeadline(t *testing.T) {
 	for within, want := range map[time.Duration][]string{
 		0:               nil,

@@ -200,10 +200,10 @@ func TestAPowerOffWithADeadlineNeedsNoConsent(t *testing.T) {
 	s.Machine("n3").Deaf = true // its watchdog resets it when the others are off
 
 	const line = "stop --all --poweroff --dry-run -o json"
-	if !strings.Contains(s.expect(cli.ExitOK, line), `"accept"`) {
+	if !strings.Contains(s.expect(cli.ExitOK, line), `"needs-accept"`) {
 		t.Error("a planned shutdown needs no consent to the reset")
 	}
-	if strings.Contains(s.expect(cli.ExitOK, line+" --within 5m"), `"accept"`) {
-		t.Error("a shutdown with a deadline needs consent")
+	if plan := s.expect(cli.ExitOK, line+" --within 5m"); strings.Contains(plan, `"needs-accept"`) || !strings.Contains(plan, `"fence:n3"`) {
+		t.Error("a shutdown with a deadline needs consent, or does not name the reset")
 	}
 }

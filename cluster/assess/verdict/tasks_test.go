@@ -1,12 +1,16 @@
 package verdict_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"clusterctl/cluster"
+	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -36,6 +40,25 @@ func TestCorosyncStopsOnlyAfterTheTasksOfItsNode(t *testing.T) {
 			case !strings.HasPrefix(step.What, "check that no new guests") && !strings.HasPrefix(step.ID, "ha-off"):
 				awaited = nil
 			}
+		}
+	}
+}
+
+func TestAStopOfAllNodesWaitsForBackupsUnlessItHasADeadline(t *testing.T) {
+	s := newGuestSite(t, "vm:100", "memory: 16", false)
+	c := s.client(func(context.Context, *cluster.Task) (bool, error) { return false, nil })
+	for _, tt := range []struct {
+		name   string
+		run    func(context.Context, []node.PlanNode, planner.ServiceSpec) (*cluster.Task, error)
+		within time.Duration
+	}{{"stop", c.Stop, 0}, {"power off", c.PowerOff, 0}, {"power off in time", c.PowerOff, time.Hour}} {
+		task, err := tt.run(t.Context(), seeds, planner.ServiceSpec{All: true, Within: tt.within})
+		if err != nil {
+			t.Fatalf("%s: %v", tt.name, err)
+		}
+		first := task.Plan.Steps[0].Do
+		if waits := first.Ops[0] == op.AwaitTasks([]string{"n1", "n2", "n3"}) && !first.Soft; waits != (tt.within == 0) {
+			t.Errorf("%s begins with %+v", tt.name, first)
 		}
 	}
 }

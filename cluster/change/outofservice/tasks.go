@@ -41,18 +41,10 @@ func (b builder) protectTasks(name string) []node.Step {
 	return view.InPhase(wait.What, wait, b.step(name+"-guests", node.ClassPrepare, "check that no new guests have arrived on %s", check))
 }
 
-// MigrationSteps wait for the migrations that involve nodes, before steps that must run even if the wait fails.
-func MigrationSteps(v *view.View, nodes []string) []node.Step {
-	steps := TaskSteps(v, risk.Stop{Purpose: risk.Disconnect, Nodes: nodes})
-	for i := range steps {
-		steps[i].Do.Soft = true
-	}
-	return steps
-}
-
-// migrationActs are MigrationSteps for a rollback.
+// migrationActs wait for the migrations that involve nodes, in a rollback that must go on even if the wait fails.
 func migrationActs(v *view.View, nodes []string) (acts []node.Act) {
-	for _, step := range MigrationSteps(v, nodes) {
+	for _, step := range TaskSteps(v, risk.Stop{Purpose: risk.Disconnect, Nodes: nodes}) {
+		step.Do.Soft = true
 		acts = append(acts, step.Do)
 	}
 	return acts
@@ -61,7 +53,6 @@ func migrationActs(v *view.View, nodes []string) (acts []node.Act) {
 // chooseTaskWait lets Force skip the wait where a restart may be the cure for a task that hangs. A backup takes hours, so
 // these wait only for migrations:
 //   - the second wait of a restart, during which HA is off
-//   - a stop of the whole cluster, whose UPS may be running empty
 //   - a change that leaves corosync running
 func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {
 	switch b.Purpose {
@@ -71,11 +62,7 @@ func (b builder) chooseTaskWait(name string) (wait node.Step, isNeeded bool) {
 		}
 		return b.awaitTasks(name), !b.Force
 	case risk.StayOff, risk.Leave, risk.Park:
-		isNeeded = !b.Force || b.GivesUpVotes()
-		if b.IsWholeCluster {
-			return b.awaitMigrations(name), isNeeded
-		}
-		return b.awaitTasks(name), isNeeded
+		return b.awaitTasks(name), !b.Force || b.GivesUpVotes()
 	}
 	return b.awaitMigrations(name), b.Purpose == risk.Disconnect || b.Updates
 }

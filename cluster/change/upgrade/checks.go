@@ -10,6 +10,7 @@ import (
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // checkHealth refuses a cluster that does not pass the test which each node must pass after its
@@ -23,9 +24,10 @@ func checkHealth(ps *problem.Problems, v *view.View, chosen []*view.Node) {
 		switch n := v.Node(name); {
 		case !view.IsAmong(chosen, name) && v.StateOf(n).IsInPartition():
 			cause := problem.OfNode(name, n.Err)
-			ps.Warn(cause.Code, name, cause.Remedy, "this member cannot be checked during the operation: %s", cause.Message)
+			ps.AddNote(problem.Harmless("the verdict does not count on the vote of a member that cannot be read"),
+				cause.Code, name, cause.Remedy, "this member cannot be checked during the operation: %s", cause.Message)
 		case !view.IsAmong(chosen, name):
-			ps.Warn(problem.CodeOffline, name, howto.None,
+			ps.AddNote(problem.Harmless("the verdict refuses a turn that would cost quorum"), problem.CodeOffline, name, advice.HowToBringBack(v, name),
 				"the node is not an active member, so the cluster can tolerate fewer failures during this operation")
 		case !n.IsRead():
 			*ps = append(*ps, problem.OfNode(name, n.Err))
@@ -124,22 +126,23 @@ func checkCorosync(ps *problem.Problems, v *view.View, n *view.Node, version str
 }
 
 func warnOfWithheld(ps *problem.Problems, name string, withheld []Withheld) {
-	for _, kind := range []struct{ reason, message, remedy string }{
-		{held, "held packages will not be updated", ""},
-		{phased, "phased updates will not be installed yet, so package versions may differ between nodes",
-			"Run the upgrade again in a few days."},
-		{keptBack, "some updates are kept back because of their dependencies or a vendor change",
-			"Check what these updates require, and install them manually."},
-	} {
-		var names []string
-		for _, w := range withheld {
-			if w.Reason == kind.reason {
-				names = append(names, w.Name)
-			}
-		}
-		if len(names) > 0 {
-			ps.Warn(problem.CodePackages, name, howto.Say(kind.remedy), "%s: %s", kind.message, strings.Join(names, ", "))
-		}
+	packages := func(reason string) string {
+		matching := lists.Filter(withheld, func(w Withheld) bool { return w.Reason == reason })
+		return strings.Join(lists.Map(matching, func(w Withheld) string { return w.Name }), ", ")
+	}
+
+	if names := packages(held); names != "" {
+		ps.AddNote(problem.Harmless("the admin has asked to keep these versions"), problem.CodePackages, name,
+			howto.If("To update them, release the hold first"), "held packages will not be updated: %s", names)
+	}
+	if names := packages(phased); names != "" {
+		ps.AddNote(problem.Harmless("the distribution does not offer these updates to the node yet"), problem.CodePackages, name,
+			howto.Say("Run the upgrade again in a few days."),
+			"phased updates will not be installed yet, so package versions may differ between nodes: %s", names)
+	}
+	if names := packages(keptBack); names != "" {
+		ps.AddUndone(problem.CodePackages, name, howto.Say("Check what these updates require, and install them manually."),
+			"some updates are kept back because of their dependencies or a vendor change: %s", names)
 	}
 }
 

@@ -54,9 +54,10 @@ func DeadlineNotes(start time.Time, within time.Duration) problem.Problems {
 	const remedy = "If the workloads need more time, increase or omit --within."
 	var ps problem.Problems
 	d := NewDeadline(start, within)
-	ps.Warn(problem.CodeTimeout, "", howto.Say(remedy), "anything that is still running after %s will be killed", d.Force.Sub(start))
+	ps.AddHarm(problem.LostData, problem.CodeTimeout, nil, "", howto.Say(remedy),
+		"anything that is still running after %s will be killed", d.Force.Sub(start))
 	if time.Until(d.ShutDown) < minStopTime {
-		ps.Warn(problem.CodeTimeout, "", howto.Say(remedy), "there is not enough time left to stop the workloads cleanly")
+		ps.AddHarm(problem.LostData, problem.CodeTimeout, nil, "", howto.Say(remedy), "there is not enough time left to stop the workloads cleanly")
 	}
 	return ps
 }
@@ -130,11 +131,20 @@ func LastResort(v *view.View, chosen []*view.Node, surveys Surveys, order Order,
 func WhyNodesTakeOver(err error) problem.Problems {
 	var ps problem.Problems
 	for _, p := range problem.ProblemsOf(err) {
-		ps.Warn(p.Code, p.Node, howto.None, "%s", p.Message)
+		switch p.SetRemedy(howto.None); {
+		case p.Harm != "":
+			p.Severity = problem.Warning
+		case p.Code == problem.CodeFence:
+			p = p.AsHarm(problem.Reset, p.Node)
+		default:
+			p = p.AsNote(problem.Harmless("it only explains why the nodes shut down on their own, which --within asks for"))
+		}
+		ps = append(ps, p)
 	}
 	remedy := howto.Join(howto.Step("After the nodes have booted, start the cluster", howto.Tool("start", "--all")),
 		howto.If("If that reports an unfinished operation, roll it back", howto.Tool("op", "undo")))
-	ps.Warn(problem.CodeLeftToDo, "", remedy,
+	ps.AddNote(problem.Harmless("the nodes still stop their workloads and power off, as --within asks"),
+		problem.CodeLeftToDo, "", remedy,
 		"a coordinated shutdown is not possible, so each node will stop its workloads and power off on its own")
 	return ps
 }

@@ -59,9 +59,9 @@ func (o *Order) findLast(s planner.ServiceSpec, v *view.View) string {
 	case i >= 0 && v.Nodes[i].Facts != nil:
 		return v.Nodes[i].Name
 	case i >= 0 || v.FindParked(s.Last) != nil:
-		o.Notes.Warn(problem.CodeAbsent, s.Last, howto.None, "ignoring --last, because the node is parked or unreachable")
+		o.Notes.AddUndone(problem.CodeAbsent, s.Last, howto.None, "ignoring --last, because the node is parked or unreachable")
 	default:
-		o.Notes.Warn(problem.CodeNoSuchNode, s.Last, howto.Say("Check the node name. The cluster consists of "+problem.AndList(v.Names())+"."),
+		o.Notes.AddUndone(problem.CodeNoSuchNode, s.Last, howto.Say("Check the node name. The cluster consists of "+problem.AndList(v.Names())+"."),
 			"ignoring --last, because there is no such node")
 	}
 	return ""

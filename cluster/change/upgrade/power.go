@@ -44,16 +44,14 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 	plan.Steps = append(down.Down(), lastChecks...)
 	if s.All && v.IsPVE() {
 		guests := guestShutdown{v: v, nodes: names, surveys: surveys}
-		var migrations []node.Step
+		var tasks []node.Step
 		if s.Within == 0 {
 			if err := guests.forbidForce(cmp.Or(s.GuestTimeout, risk.DefaultGuestTimeout)); err != nil {
 				return nil, err
 			}
-			if guest.AnyIn(v) {
-				migrations = outofservice.MigrationSteps(v, names)
-			}
+			tasks = outofservice.TaskSteps(v, risk.Stop{Purpose: risk.StayOff, Nodes: names, IsWholeCluster: true})
 		}
-		plan.Steps = slices.Concat(migrations, guests.outsideHA(), down.StopHA, guests.ofHA(&plan.Notes),
+		plan.Steps = slices.Concat(tasks, guests.outsideHA(), down.StopHA, guests.ofHA(&plan.Notes),
 			down.StopHAAgain, down.StopPacemaker, down.StopCorosync)
 	}
 	if s.All {
@@ -69,13 +67,14 @@ func PowerOff(s planner.ServiceSpec, v *view.View, chosen []*view.Node, surveys 
 // warnOfGuestsWithoutQuorum says where guests are left to the machine's own shutdown. The steps for guests need quorum.
 func warnOfGuestsWithoutQuorum(ps *problem.Problems, v *view.View, names []string, r outofservice.Request) {
 	for _, name := range names {
-		switch {
-		case !slices.ContainsFunc(r.Guests, func(g risk.Guest) bool { return g.From == name }):
+		own := lists.Filter(r.Guests, func(g risk.Guest) bool { return g.From == name })
+		switch ids := lists.Map(own, func(g risk.Guest) string { return g.ID }); {
+		case len(ids) == 0:
 		case !slices.Contains(r.Nodes, name):
-			ps.Warn(problem.CodeGuests, name, howto.Step("Start the node first", howto.Tool("start", name)),
+			ps.AddHarm(problem.LostData, problem.CodeGuests, ids, name, howto.Step("Start the node first", howto.Tool("start", name)),
 				"corosync is not running, so the node's guests may be force-stopped, and clusterctl will not restart them")
 		case !v.IsQuorate():
-			ps.Warn(problem.CodeGuests, name, howto.Step("Restore quorum first"),
+			ps.AddHarm(problem.LostData, problem.CodeGuests, ids, name, howto.Step("Restore quorum first"),
 				"the cluster has no quorum, so the node's guests may be force-stopped, and clusterctl will not restart them")
 		}
 	}
@@ -159,7 +158,8 @@ func (g *guestShutdown) ofHA(ps *problem.Problems) []node.Step {
 		return nil
 	}
 	if ha.Disarm != "" {
-		ps.Warn(problem.CodeHADisarmed, "",
+		ps.AddNote(problem.Harmless("the admin has disarmed HA, and has asked for all guests to stop"),
+			problem.CodeHADisarmed, "",
 			howto.Step("On any node, re-arm HA once all nodes are back", howto.OnAny("ha-manager crm-command arm-ha")),
 			"HA is disarmed, so it will not start any guests after the nodes boot")
 	}

@@ -92,12 +92,7 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 		case n.Facts != nil && len(survey.Updates) == 0:
 			f = Forecast{Node: n.Name, Skipped: true, Packages: []Package{}, Reboot: never, Moves: []string{}, Stops: []string{}}
 			if survey.NeedsReboot {
-				report := ps.AddUndone
-				if s.Reboot == never {
-					report = ps.Warn
-				}
-				report(problem.CodeLeftToDo, n.Name, howto.Step("Reboot the node", howto.Tool("reboot", n.Name)),
-					"no updates are available, but a reboot is required")
+				ps = append(ps, pendingReboot(s, n.Name))
 			}
 		case f.Reboot == auto && (survey.NeedsReboot || hasKernel(survey.Updates)):
 			f.Reboot = always
@@ -107,6 +102,16 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 	}
 	plan, err := planTurns(s, v, ps, forecasts, surveys)
 	return plan, forecasts, err
+}
+
+// pendingReboot is the problem of a node that is skipped although it needs a reboot.
+func pendingReboot(s Spec, name string) problem.Problem {
+	p := problem.New(problem.Warning, problem.CodeLeftToDo, name, howto.Step("Reboot the node", howto.Tool("reboot", name)),
+		"no updates are available, but a reboot is required")
+	if s.Reboot == never {
+		return p.AsNote(problem.Harmless("the admin has asked for no reboot"))
+	}
+	return p.AsUndone()
 }
 
 // Reboot plans a reboot of the chosen nodes, one after the other.
@@ -174,7 +179,8 @@ func planTurns(s Spec, v *view.View, ps problem.Problems, forecasts []Forecast, 
 		turns[i].request.ShiftsMajority = majority.Shifts
 		view.NoteLowest(plan, verdict.Add(&ps, v, plan, turns[i].request.Stop))
 		if v.Node(t.forecast.Node).Local && t.forecast.Reboot != never {
-			ps.Warn(problem.CodeLeftToDo, t.forecast.Node,
+			ps.AddNote(problem.Harmless("the node is drained by then, and the operation stays open for op resume"),
+				problem.CodeLeftToDo, t.forecast.Node,
 				howto.Step("After the reboot, resume the operation", howto.Tool("op", "resume")),
 				"clusterctl is running on this node and will be interrupted by the reboot")
 		}
