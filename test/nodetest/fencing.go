@@ -29,6 +29,7 @@ func FenceAnswers(questions []string, devices, registered string) map[string]str
 	texts := map[string]string{
 		"configuration": "<configuration>" + devices + "</configuration>",
 		"registered":    registered,
+		"able":          registered,
 		"metadata":      `<resource-agent><actions><action name="reboot"/><action name="monitor"/></actions></resource-agent>`,
 		"keys":          "own-key 0A1 /dev/sdb\n  PR generation=0x2, 2 registered reservation keys follow:\n    0xa0\n    0xa1\n    Key=0xa0",
 		"header":        "Timeout (watchdog) : 30\nTimeout (msgwait)  : 60",

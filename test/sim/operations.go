@@ -172,6 +172,7 @@ var operations = map[op.Kind]func(*shell, op.Op) error{
 	op.KindAwaitPacemaker:        withPacemaker((*shell).opAwaitPacemaker),
 	op.KindAwaitIdle:             (*shell).opNothing, // the executor has waited before it sends this
 	op.KindRestoreStandby:        withPacemaker((*shell).opRestoreStandby),
+	op.KindPresetStandby:         withPacemaker((*shell).opPresetStandby),
 	op.KindSetMaintenance:        withPacemaker((*shell).opSetMaintenance),
 	op.KindPublishConf:           (*shell).opPublishConf,
 	op.KindShareFile:             (*shell).opShareFile,

@@ -96,6 +96,20 @@ func (sh *shell) opRestoreStandby(o op.Op) error {
 	})
 }
 
+func (sh *shell) opPresetStandby(o op.Op) error {
+	var changed nodeSet
+	for _, m := range sh.w.all {
+		if m.lastID == o.N {
+			changed |= setOf(m)
+		}
+	}
+	return sh.changeCIB(func(config *cibConfig) {
+		if config.standby &^= changed; op.SwitchesOn(o) {
+			config.standby |= changed
+		}
+	})
+}
+
 func (sh *shell) opForgetOnDisk(o op.Op) error {
 	if sh.m.Active(pacemakerUnit) {
 		return sh.opForgetNode(o)

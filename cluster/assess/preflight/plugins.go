@@ -63,7 +63,8 @@ func CheckPlugins(p *node.Plan, v *view.View, newcomers []*node.Facts) problem.P
 			}
 		}
 		if len(unknown) > 0 && plugin != knet.DefaultCrypto {
-			p.Notes.Warn(problem.CodeKnetPlugin, "", howto.Step("Make sure that the plugin is installed on every node"),
+			p.Notes.AddNote(problem.Harmless("without the plugin, the wait for the membership fails, and the change is rolled back"),
+				problem.CodeKnetPlugin, "", howto.Step("Make sure that the plugin is installed on every node"),
 				"could not check for the knet plugin %s on %s", plugin, problem.AndList(unknown))
 		}
 	}

@@ -22,7 +22,7 @@ func bootsAgain(s risk.Stop) bool {
 	return !s.IsWholeCluster && (mayReboot(s) || s.Purpose == risk.PowerOff)
 }
 
-// judgeBootUnits adds an outage for each resource that a node would also start at boot.
+// judgeBootUnits adds a harm for each resource that a node would also start at boot.
 // Pacemaker then finds two copies of the resource, and restarts it.
 func (j *judge) judgeBootUnits(n *view.Node) {
 	if !bootsAgain(j.stop) {
@@ -58,7 +58,7 @@ func (machines Machines) BootRisks(v *view.View) []risk.Risk {
 		}
 		if err := machines[name].EnabledErr; err != nil {
 			risks = append(risks, risk.Risk{
-				Code: problem.CodeNoAnswer, Subject: name, Node: name, IsUnknown: true,
+				Code: problem.CodeNoAnswer, Kind: problem.RunsTwice, Subject: name, Node: name, IsUnknown: true,
 				Remedy:  howto.Step("On "+name+", check that the CIB can be read", howto.On(name, "cibadmin --query")),
 				Message: fmt.Sprintf("cannot determine whether any Pacemaker resource is also enabled at boot on %s: %v", name, err),
 			})
@@ -69,7 +69,7 @@ func (machines Machines) BootRisks(v *view.View) []risk.Risk {
 		names := enabledOn[unit]
 		disable := ssh.Quote("systemctl", "disable", unit)
 		r := risk.Risk{
-			Code: problem.CodeLeftToDo, Subject: unit, IsFault: true,
+			Code: problem.CodeLeftToDo, Kind: problem.RunsTwice, Subject: unit, IsFault: true,
 			Remedy: howto.Step("On each of these nodes, disable the unit", howto.OnEach(names, disable)...),
 			Message: fmt.Sprintf(
 				"%s is a Pacemaker resource, but is also enabled at boot on %s, so a reboot would start it outside the cluster's control",

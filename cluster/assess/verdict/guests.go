@@ -62,7 +62,7 @@ func (j *judge) judgeMigrations(site *guest.Site, forecast guest.Forecast) {
 		if p.Severity == problem.Error {
 			j.addHarm([]string{risk.LackOfMemory}, acceptedAs(problem.CodeMemory, p.Node, p))
 		} else {
-			j.Warnings = append(j.Warnings, p)
+			j.addProblems(problem.Problems{p})
 		}
 	}
 
@@ -98,8 +98,9 @@ func (j *judge) judgeUnmovedGuests(guests []risk.Guest) {
 	}
 
 	for _, name := range j.stop.Nodes {
-		if ids := outsideHA[name]; len(ids) > 0 { // either the machine stays up, or --migrate=false is the consent
-			j.addHarmlessOutage(ids, problem.CodeGuests, name, j.howToMigrate(name),
+		if ids := outsideHA[name]; len(ids) > 0 {
+			j.addHarmlessOutage(problem.Harmless("either the machine stays up, or the admin has asked for this with --migrate=false"),
+				ids, problem.CodeGuests, name, j.howToMigrate(name),
 				"non-HA guests are not migrated, and will be shut down if the machine goes down: %s", problem.AndList(ids))
 		}
 	}

@@ -121,7 +121,7 @@ func warnOfEditedStarts(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 			return slices.Contains(act.Nodes, n.Name) && op.Means(op.StartsUnit|op.OnlyIfItRan, act.OpsFor(n.Name)...)
 		}
 		if isAhead && slices.ContainsFunc(acts, starts) {
-			ps.Warn(problem.CodeQuorum, n.Name, howto.Step("To avoid this, revert the edit first"),
+			ps.AddHarm(problem.Outage, problem.CodeQuorum, []string{members[0].Name}, n.Name, howto.Step("To avoid this, revert the edit first"),
 				"corosync.conf was edited and has a higher config_version; if the node starts with it, corosync may exit on %s", members[0].Name)
 			if pacemaker.Runs(members[0].Facts) {
 				ps.AddHarm(problem.Reset, problem.CodeFence, []string{members[0].Name}, members[0].Name, howto.None,
@@ -154,7 +154,7 @@ func warnOfStrandedResources(ctx context.Context, ps *problem.Problems, v *view.
 	j := judge{v: v, stop: stop, evidence: Evidence{Resources: pacemaker.ForecastStops(ctx, v, []risk.Stop{stop}, nodes)[0]}}
 	j.judgeResources()
 	for _, o := range j.Outages {
-		ps.Report(true, o.Problem)
+		*ps = append(*ps, o.Problem)
 	}
 }
 
@@ -171,7 +171,8 @@ func warnOfEarlyMembers(ps *problem.Problems, v *view.View, p *node.Plan, acts [
 			return act.Conf != "" && err == nil && !view.HasNodeID(conf.Nodes, n.Conf.ID)
 		})
 		if unlisting >= 0 && len(stoppedBy([]*view.Node{n}, p, acts[:unlisting])) == 0 {
-			ps.Warn(problem.CodeQuorum, n.Name, howto.None,
+			ps.AddNote(problem.Harmless("the node was never added completely, and the admin has asked to take it out again"),
+				problem.CodeQuorum, n.Name, howto.If("If you want to keep the node, resume the operation instead"),
 				"corosync was started after the operation was interrupted; the node will lose quorum during the rollback")
 		}
 	}
@@ -202,11 +203,12 @@ func reloadedBy(nodes []*view.Node, acts []node.Act) []*view.Node {
 // warnOfUnreadVotes warns if ending an open operation may take quorum from nodes whose votes the checker does not know.
 func warnOfUnreadVotes(ps *problem.Problems, v *view.View, p *node.Plan, acts []node.Act, what string) {
 	warn := func(losers []*view.Node, format string, args ...any) {
-		warning := problem.New(problem.Warning, problem.CodeQuorum, "", howto.None, format, args...)
 		if serving := lists.Filter(losers, func(n *view.Node) bool { return mayBeServing(v, p, n) }); len(serving) > 0 {
-			warning = warning.AsHarm(problem.Outage, view.NamesOf(serving)...)
+			ps.AddHarm(problem.Outage, problem.CodeQuorum, view.NamesOf(serving), "", howto.None, format, args...)
+			return
 		}
-		*ps = append(*ps, warning)
+		ps.AddNote(problem.Harmless("these nodes are only being added, or their corosync is still starting, so they carry no work"),
+			problem.CodeQuorum, "", howto.If("To check their state first, run", howto.Tool("status")), format, args...)
 	}
 
 	stopping := stoppedBy(v.NodesIn(view.Member, view.Apart), p, acts)

@@ -130,8 +130,7 @@ func (r *Rechecker) recheckStop(
 	}
 
 	if len(ps) == 0 && len(d.Delays) > 0 {
-		ps.Report(true, d.Delays[0])
-		return ps
+		return problem.Problems{d.Delays[0].AsNote(problem.Harmless("the executor only waits for it, and so do the steps that follow"))}
 	}
 	return ps.Err()
 }

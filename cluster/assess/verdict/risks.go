@@ -15,9 +15,15 @@ import (
 
 // judgeRisks adds an outage for each assumption of the scheduler that is false or cannot be verified.
 func (j *judge) judgeRisks() {
-	j.addRisks(j.evidence.Resources.Risks)
-	for _, r := range slices.Concat(j.evidence.Resources.Flaws, j.evidence.Resources.Fragile) {
-		j.Warnings.Warn(r.Code, "", r.Remedy, "%s", r.Message)
+	forecast := j.evidence.Resources
+	j.addRisks(forecast.Risks)
+	for _, r := range forecast.Flaws {
+		j.Warnings.AddNote(problem.Harmless("another node can run the resource, so the failed start only lengthens the pause"),
+			r.Code, "", r.Remedy, "%s", r.Message)
+	}
+	for _, r := range forecast.Fragile {
+		j.Warnings.AddNote(problem.Harmless("the service keeps running, and the admin has asked to do without these nodes"),
+			r.Code, "", r.Remedy, "%s", r.Message)
 	}
 }
 
@@ -28,16 +34,28 @@ func (j *judge) addRisks(risks []risk.Risk) {
 }
 
 func (j *judge) addRisk(name string, r risk.Risk) {
+	if r.ShowsAtStart && j.takesFailedMovesBack() {
+		j.Warnings = append(j.Warnings, pacemaker.WatchedDoubt(r))
+		return
+	}
+
 	p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), name, r.Remedy, "%s", r.Message)
-	j.addHarm(nil, p.AsHarm(problem.Outage, r.Subject))
+	j.addHarm(nil, p.AsHarm(r.HarmKind(), r.Subject))
 	if !r.IsUnknown {
 		j.Outages[len(j.Outages)-1].failing = r.Resources
 	}
 }
 
+// takesFailedMovesBack reports whether the executor may try a move, and bring the service back if it fails.
+// A stop in a split brain has no rollback.
+func (j *judge) takesFailedMovesBack() bool {
+	return !j.stop.NoOutage && j.stop.Purpose != risk.Shutdown && j.v.IsQuorate() && j.v.QuorumState() != view.SplitBrain
+}
+
 // acceptedAs returns a problem as a harm that is accepted under another code than its own.
 func acceptedAs(code problem.Code, subject string, p problem.Problem) problem.Problem {
-	p.Harm, p.Kind = problem.Harm(problem.AcceptWord(code, subject)), problem.Outage
+	p = p.AsHarm(problem.Outage)
+	p.Harm = problem.Harm(problem.AcceptWord(code, subject))
 	return p
 }
 
@@ -48,15 +66,17 @@ func asRefusal(p problem.Problem) problem.Problem {
 }
 
 // applyAccepted marks the outages that the admin has accepted. --force accepts the lack of a successor, and with it the
-// outage of the resources that need the promoted role.
+// outage of the resources that need the promoted role. For a removal, it also accepts unmanaged resources.
 func (j *judge) applyAccepted() {
 	isForced := j.stop.Force && !j.evidence.IsDuringRun &&
 		slices.ContainsFunc(j.Outages, func(o Outage) bool { return o.Code == problem.CodeNoSuccessor })
 
 	for i := range j.Outages {
 		o := &j.Outages[i]
-		isLostRole := o.Code == problem.CodeNoSuccessor || o.Code == problem.CodeResource && len(o.Names) > 0
-		o.isAccepted = j.evidence.Accepted.CoversHarm(o.Harm) || isForced && isLostRole && !j.stop.NoOutage
+		isLostRole := o.Code == problem.CodeNoSuccessor || o.needsLostRole
+		isLeftRunning := o.Code == problem.CodeUnmanaged && j.stop.Purpose == risk.Leave
+		isCoveredByForce := isForced && isLostRole || j.stop.Force && isLeftRunning
+		o.isAccepted = j.evidence.Accepted.CoversHarm(o.Harm) || isCoveredByForce && !j.stop.NoOutage
 	}
 }
 
@@ -75,7 +95,8 @@ func warnOfLostReserve(ps *problem.Problems, v *view.View, votes node.QuorumRang
 
 	hadReserve := survivesNodeFailure(v, votes.Before, v.RunningMembers(nil))
 	if hadReserve && !survivesNodeFailure(v, votes.After, v.RunningMembers(s.Nodes)) {
-		ps.Warn(problem.CodeNotSurvived, "",
+		ps.AddNote(problem.Harmless("the cluster keeps quorum, and the admin has asked to do without these votes"),
+			problem.CodeNotSurvived, "",
 			howto.Step("Afterwards, run this to see how to restore fault tolerance", howto.Tool("whatif")),
 			"without %s, the cluster will no longer tolerate a node failure", problem.AndList(s.Nodes))
 	}

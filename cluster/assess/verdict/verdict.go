@@ -44,11 +44,13 @@ type Verdict struct {
 
 // Outage is something that is down, or may be down, while the nodes are stopped.
 type Outage struct {
-	problem.Problem
+	problem.Problem // a harm, or a note
+
 	Names []string // the resources or guests that stop, or one of the other names of package risk
 
-	failing    []string // the resources that are expected to fail where they move; Names is empty then
-	isAccepted bool
+	failing       []string // the resources that are expected to fail where they move; Names is empty then
+	needsLostRole bool     // the resource depends on a promoted role that has no successor
+	isAccepted    bool
 }
 
 // Evidence is what the workloads' own tools say about a stop. The zero value leaves them out of the verdict,
@@ -128,7 +130,7 @@ func (d Verdict) Problems(o risk.Options) problem.Problems {
 
 	for _, outage := range d.Outages {
 		if !o.NoOutage || outage.isAccepted {
-			ps.Report(true, outage.Problem)
+			ps = append(ps, outage.Problem)
 		}
 	}
 	return ps
@@ -170,13 +172,14 @@ func (j *judge) addOutage(names []string, code problem.Code, name string, remedy
 }
 
 func (j *judge) addHarm(names []string, p problem.Problem) {
-	p.Severity = problem.Error
 	j.Outages = append(j.Outages, Outage{Problem: p, Names: names})
 }
 
 // addHarmlessOutage records an outage that the admin has asked for, or that takes no service down. Only --no-outage refuses it.
-func (j *judge) addHarmlessOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
-	j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Error, code, name, remedy, format, args...), Names: names})
+func (j *judge) addHarmlessOutage(
+	reason problem.Reason, names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any,
+) {
+	j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Warning, code, name, remedy, format, args...).AsNote(reason), Names: names})
 }
 
 // judgeQuorum refuses a stop that costs the remaining nodes their quorum.
@@ -196,10 +199,9 @@ func (j *judge) judgeQuorum() {
 
 	switch {
 	case j.stop.NoOutage && j.stop.IsWholeCluster:
-		j.addHarmlessOutage([]string{risk.WholeCluster}, problem.CodeResource, "", howto.Step("Omit --no-outage"),
-			"the whole cluster would stop")
+		j.Refusals.Add(problem.CodeResource, "", howto.Step("Omit --no-outage"), "the whole cluster would stop")
 	case j.stop.NoOutage && !j.v.IsQuorate():
-		j.addHarmlessOutage([]string{risk.WholeCluster}, problem.CodeNotQuorate, "",
+		j.Refusals.Add(problem.CodeNotQuorate, "",
 			howto.Step("Check the cluster status for details", howto.Tool("status")), "%s", j.v.DescribeLackOfQuorum())
 	case loss == "" || len(running) == 0:
 		// The stop does not cost quorum.
@@ -296,8 +298,13 @@ func (j *judge) judgeColdStart() {
 	remedy := howto.Join(howto.Step("Start all nodes together"),
 		howto.OrIf("If the offline nodes cannot be started, the only way to regain quorum is to lower the expected votes",
 			howto.Tool("expected", "VOTES")))
-	j.Warnings.Warn(problem.CodeQuorum, "", remedy,
+	p := problem.New(problem.Warning, problem.CodeQuorum, "", remedy,
 		"once stopped, the cluster will not regain quorum without %s", problem.NamesOrCount(awaited))
+	if j.stop.ComesBack() {
+		j.addHarm(nil, p.AsHarm(problem.Outage))
+	} else {
+		j.Warnings = append(j.Warnings, p.AsNote(problem.Harmless("the admin has asked for the cluster to stay down, and can start it with expected")))
+	}
 }
 
 // judgeSkippedMembers refuses to stop the whole cluster if a member that does not answer would then be fenced.
@@ -341,10 +348,13 @@ func (j *judge) checkPacemakerFencing(ps *problem.Problems, n *view.Node) {
 		pacemaker.CheckDisklessSBD(ps, j.v, n)
 	}
 	pacemaker.CheckCorosyncStop(ps, n)
+	if j.stop.Purpose != risk.Leave && j.stop.Purpose != risk.Disconnect {
+		pacemaker.WarnOfDisabledSBD(ps, n)
+	}
 
 	isInOwnMaintenanceMode := j.stop.KeepsResources && j.evidence.IsDuringRun
 	if !isInOwnMaintenanceMode {
-		pacemaker.CheckStop(ps, n)
+		pacemaker.CheckStop(ps, n, j.stop)
 		if j.v.QuorumState() == view.SplitBrain {
 			pacemaker.CheckStopInSplitBrain(ps, j.v, n)
 		}
@@ -373,14 +383,15 @@ func (j *judge) judgeRejoining(n *view.Node) {
 	if j.stop.ComesBack() {
 		j.Refusals.Add(problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	} else {
-		j.addHarmlessOutage([]string{risk.OldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
+		j.addHarmlessOutage(problem.Harmless("the node is meant to stay down, and start refuses it until it is upgraded"),
+			[]string{risk.OldPacemaker}, problem.CodeVersion, n.Name, remedy, message, own, theirs)
 	}
 }
 
-// judgeRemoval refuses to remove a node on which work would keep running, because that work could then run twice.
+// judgeRemoval finds work that would keep running on a removed node, and could then run twice.
 func (j *judge) judgeRemoval(n *view.Node) {
 	if j.stop.Purpose == risk.Leave && !j.stop.IsWholeCluster {
-		pacemaker.CheckResourcesLeave(&j.Refusals, j.v, n, j.stop.Force)
+		j.check(func(ps *problem.Problems) { pacemaker.WarnOfUnseenResources(ps, j.v, n) })
 		ha.CheckNoGuests(&j.Refusals, j.v, n)
 	}
 }
@@ -427,23 +438,16 @@ func (j *judge) judgeResources() {
 	for _, n := range j.nodes {
 		isUnjoined := n.Facts.Pacemaker != nil && !pacemaker.HasJoined(n)
 		if isUnjoined && !j.stop.IsWholeCluster {
-			j.addHarmlessOutage([]string{risk.UnjoinedPacemaker}, problem.CodePacemaker, n.Name,
+			j.addHarmlessOutage(problem.Harmless("the cluster places no resource on a node whose Pacemaker has not joined"),
+				[]string{risk.UnjoinedPacemaker}, problem.CodePacemaker, n.Name,
 				howto.Step("Wait for Pacemaker to join", howto.Tool("start", "--wait", n.Name)),
 				"Pacemaker has not joined the cluster, so the effect on this node's resources cannot be predicted")
 		}
 	}
 
 	if j.v.QuorumState() == view.SplitBrain { // the forecast is that of one side, which takes the other for offline
-		addOutage := j.addOutage
-		if j.stop.Purpose == risk.StayOff { // the admin has chosen the side that is given up
-			addOutage = j.addHarmlessOutage
-		}
 		for _, n := range j.nodes {
-			pacemaker.WarnOfRivalFencing(&j.Warnings, j.v, n)
-			if ids := pacemaker.ServicesOn(n); len(ids) > 0 {
-				addOutage(ids, problem.CodeResource, n.Name, howto.None,
-					"%s will stop on this node; the other side of the split brain is left as it is", problem.AndList(ids))
-			}
+			j.judgeSideOfSplitBrain(n)
 		}
 		return
 	}
@@ -458,8 +462,22 @@ func (j *judge) judgeResources() {
 		default:
 			p := problem.New(problem.Error, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
 			code := risk.Risk{Code: problem.CodeResource, IsFault: r.IsFault}.AcceptCode() // as whatif offers it
-			j.addHarm(names, acceptedAs(code, r.Resource, p))
+			j.Outages = append(j.Outages, Outage{Problem: acceptedAs(code, r.Resource, p), Names: names, needsLostRole: r.NeedsLostRole})
 		}
+	}
+}
+
+func (j *judge) judgeSideOfSplitBrain(n *view.Node) {
+	pacemaker.WarnOfRivalFencing(&j.Warnings, j.v, n)
+
+	const message = "%s will stop on this node; the other side of the split brain is left as it is"
+	switch ids := pacemaker.ServicesOn(n); {
+	case len(ids) == 0:
+	case j.stop.Purpose == risk.StayOff:
+		j.addHarmlessOutage(problem.Harmless("the admin has chosen the side that is given up"),
+			ids, problem.CodeResource, n.Name, howto.None, message, problem.AndList(ids))
+	default:
+		j.addOutage(ids, problem.CodeResource, n.Name, howto.None, message, problem.AndList(ids))
 	}
 }
 

@@ -109,7 +109,9 @@ func WarnOfUnlistedMembers(ps *problem.Problems, v *view.View, stopping []string
 		staying := lists.Without(listed, stopping)
 		isCounted := p.IsQuorate() && len(staying) > 0 // see quorumWithout
 		if len(staying) < len(listed) && len(listed) < len(p.IDs) && !isCounted {
-			ps.Warn(problem.CodeQuorum, "", howto.None, "members that are not in the nodelist may lose quorum when corosync stops on %s",
+			ps.AddNote(problem.Harmless("these machines were removed from the cluster, and are not meant to have quorum"),
+				problem.CodeQuorum, "", howto.Step("Stop the cluster services on the removed nodes too"),
+				"members that are not in the nodelist may lose quorum when corosync stops on %s",
 				problem.NamesOrCount(lists.Without(listed, staying)))
 		}
 	}

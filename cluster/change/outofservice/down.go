@@ -150,6 +150,13 @@ func (b builder) stopPacemaker() []node.Step {
 		b.stopPacemakerOn(doubtful, id+"-unjoined", op.StopUnit(pacemaker.Unit)),
 		b.stopPacemakerOn(rest, id, op.StopUnit(pacemaker.Unit)))
 
+	if fenced := pacemaker.FencedAfterStop(b.v, nodes); len(fenced) > 0 && b.endsService() {
+		for i := range steps {
+			steps[i].Undo = nil
+			steps[i].CommitPoint = "Pacemaker is not started again, because it would fence " + problem.NamesOrCount(fenced)
+		}
+	}
+
 	last := &steps[len(steps)-1]
 	last.ID = id
 	if b.pauses() {
@@ -158,6 +165,9 @@ func (b builder) stopPacemaker() []node.Step {
 	moved := pacemaker.IdleSteps(b.v, b.stepID("moved"), "wait for Pacemaker to become idle on the other nodes", nodes)
 	return slices.Concat(steps[:len(steps)-1], view.InPhase(last.What, append([]node.Step{*last}, moved...)...))
 }
+
+// endsService reports whether the nodes stay down, and no later step needs a Pacemaker on another node.
+func (b builder) endsService() bool { return !b.ComesBack() && (b.IsWholeCluster || !b.GivesUpVotes()) }
 
 func (b builder) stopPacemakerOn(nodes []string, id string, stopOp op.Op) []node.Step {
 	if len(nodes) == 0 {

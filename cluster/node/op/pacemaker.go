@@ -17,6 +17,7 @@ const (
 	KindAwaitIdle      Kind = "idle"
 	KindSetMaintenance Kind = "maintain"
 	KindRestoreStandby Kind = "standby"
+	KindPresetStandby  Kind = "presetstandby"
 	KindQuickElection  Kind = "deadtime"
 	KindRenumberCIB    Kind = "cibids"
 	KindForgetOnDisk   Kind = "cibforget"
@@ -30,6 +31,7 @@ var pacemakerKinds = table{
 	KindAwaitIdle:      {file: "pacemaker.sh", limit: moveLimit, checkName: checkWait, flags: AwaitsIdle},
 	KindSetMaintenance: {file: "pacemaker.sh"},
 	KindRestoreStandby: {file: "pacemaker.sh", flags: NeedsPacemaker},
+	KindPresetStandby:  {file: "pacemaker.sh"},
 	KindQuickElection:  {file: "pacemaker.sh"},
 	KindRenumberCIB:    {file: "pacemaker.sh", checkName: checkIDPairs},
 	KindForgetOnDisk:   {file: "pacemaker.sh", isIrreversible: true, committed: "the nodes are no longer in the cluster"},
@@ -65,6 +67,11 @@ func SetMaintenance(isOn bool) Op { return Op{Kind: KindSetMaintenance, Name: on
 
 // RestoreStandby switches standby on or off, if PCMK_node_start_state has overridden it at Pacemaker's start.
 func RestoreStandby(isOn bool) Op { return Op{Kind: KindRestoreStandby, Name: onOrOff(isOn)} }
+
+// PresetStandby switches standby on or off for another node, which is a corosync member and has yet to start Pacemaker.
+func PresetStandby(id uint32, isOn bool) Op {
+	return Op{Kind: KindPresetStandby, Name: onOrOff(isOn), N: id}
+}
 
 // QuickElection shortens the wait for the first DC of a new cluster. Switched on, it gives a stopped Pacemaker that has no CIB
 // an empty one with a short dc-deadtime. Switched off, it deletes that setting, for which Pacemaker must have joined.

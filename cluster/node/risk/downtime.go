@@ -103,7 +103,6 @@ type Outages struct {
 // reworded: a resume compares them with the plan in the journal.
 const (
 	UnknownResources  = "unknown resources" // Pacemaker's scheduler could not be asked
-	WholeCluster      = "the cluster"
 	OldPacemaker      = "old pacemaker"
 	UnjoinedPacemaker = "unjoined pacemaker"
 	LackOfMemory      = "lack of memory"

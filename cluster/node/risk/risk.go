@@ -1,6 +1,8 @@
 package risk
 
 import (
+	"cmp"
+
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 )
@@ -22,7 +24,14 @@ type Risk struct {
 	IsFault bool
 	// IsByDesign is set for what follows from how the admin has built the cluster, such as a pinned resource.
 	IsByDesign bool
+	// ShowsAtStart is set for a doubt that the start of the resource settles: at worst it fails, and the resource can go back.
+	ShowsAtStart bool
+
+	Kind problem.HarmKind // what it can cost; "": an outage
 }
+
+// HarmKind returns what the risk can cost.
+func (r Risk) HarmKind() problem.HarmKind { return cmp.Or(r.Kind, problem.Outage) }
 
 // IsLimit reports whether a sound cluster can have the risk. Every other risk needs repair or a check.
 func (r Risk) IsLimit() bool {

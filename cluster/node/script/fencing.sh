@@ -39,6 +39,11 @@ answer_registered() {
   timeout "${tool_limit:-10}" stonith_admin --list-registered
 }
 
+# answer_able NODE: prints the devices with which this node would fence another. An agent may log in, to list its targets.
+answer_able() {
+  timeout "${tool_limit:-30}" stonith_admin --list "$1"
+}
+
 answer_agent() { # AGENT
   [ -x "$agent_directory/$1" ]
 }

@@ -64,6 +64,24 @@ op_standby() {
   timeout 20 crm_attribute --type nodes --node "$node" --name standby --update "$name"
 }
 
+# op_presetstandby: sets standby to $name for the node with the id $n. The DC lists a node as soon as it is a corosync
+# member. This waits for that entry, because Pacemaker would fence a node that is listed before the DC has seen it.
+op_presetstandby() {
+  local entry path="/cib/configuration/nodes/node[@id='$n']" deadline=$((SECONDS + 30))
+  if [ "$name" = off ]; then # this succeeds if the node has been removed
+    timeout 30 cibadmin --delete --xpath "$path//nvpair[@name='standby']"
+    return
+  fi
+  until entry=$(timeout 10 cibadmin --query --no-children --xpath "$path" 2>&1) && [[ $entry =~ \ uname=\"([^\"]+)\" ]]; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      fail "timed out after 30s waiting for Pacemaker to list node id $n: ${entry##*$'\n'}"
+      return
+    fi
+    sleep 0.2
+  done
+  timeout 20 crm_attribute --type nodes --node "${BASH_REMATCH[1]}" --name standby --update on
+}
+
 # op_maintain: the id of the property tells that it was not set before, so that it is removed again.
 op_maintain() {
   local value id=clusterctl-maintenance-mode

@@ -102,7 +102,7 @@ func (p *pacemaker) checkAfterArrival(ctx context.Context, name string) error {
 	return nil
 }
 
-// judgeUnknownArrival fails if a service was down when Pacemaker last answered, and otherwise warns.
+// judgeUnknownArrival fails if a service was down when Pacemaker last answered, and otherwise leaves the check undone.
 func (p *pacemaker) judgeUnknownArrival(ctx context.Context, name string) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -110,7 +110,8 @@ func (p *pacemaker) judgeUnknownArrival(ctx context.Context, name string) error 
 	if down := p.services.downSinceArrival(); len(down) > 0 {
 		return (&problem.NodeError{Node: name, Code: problem.CodeResource, Err: fmt.Errorf("cannot tell whether %s recovered: Pacemaker has stopped reporting its status", problem.AndList(down))}).With(session.HowToFindCause())
 	}
-	p.WarnWithRemedy("warning: could not verify that the resources are running: Pacemaker is not reporting its status", session.HowToFindCause())
+	p.leaveUndone(problem.Refusal(problem.CodePacemaker, "", session.HowToFindCause(),
+		"could not verify that the resources are running: Pacemaker is not reporting its status"))
 	return nil
 }
 

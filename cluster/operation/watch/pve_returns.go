@@ -60,7 +60,7 @@ func (v *pve) withSafeReturns(ctx context.Context, act node.Act) (node.Act, erro
 	if !isUnsafe {
 		return act, err
 	}
-	v.WarnOf("warning: ", unsafe.Err)
+	v.leaveUndone(problem.ProblemsOf(unsafe.Err))
 
 	v.unreturnedGuests = append(v.unreturnedGuests, lists.Without(unsafe.Guests, v.unreturnedGuests)...)
 	back.Moves = slices.DeleteFunc(back.Moves, func(m op.Move) bool { return slices.Contains(unsafe.Guests, m.Guest) })
@@ -153,10 +153,12 @@ func (v *pve) noteGuestReturn(home string, areBack bool) {
 		v.recovery.lost.Add(problem.CodeGuests, "", howto.Step("Start the guest with qm start or pct start, or migrate it manually"),
 			"a guest from %s is down and could not be recovered", home)
 	case len(v.unreturnedGuests) > 0:
-		v.recovery.findings.Warn(problem.CodeGuests, "", howto.None, "the guests are running on %s again, except for %s",
+		v.recovery.findings.AddNote(problem.Harmless("it is a part of the error message, and the other guests run where they have moved"),
+			problem.CodeGuests, "", howto.None, "the guests are running on %s again, except for %s",
 			home, problem.AndList(v.unreturnedGuests))
 	default:
-		v.recovery.findings.Warn(problem.CodeGuests, "", howto.None, "the guests are running on %s again, %s after the migration started",
+		v.recovery.findings.AddNote(problem.Harmless("it is a part of the error message, and says that the outage is over"),
+			problem.CodeGuests, "", howto.None, "the guests are running on %s again, %s after the migration started",
 			home, time.Since(v.migratedAt).Round(time.Second))
 	}
 }

@@ -73,7 +73,7 @@ func (c *recovery) restoreServices(ctx context.Context, failed int, cause error,
 	isMoving := len(drains) > 0 || c.pacemaker.services.isArriving()
 	snap := c.readFirst(ctx, isMoving)
 	if snap.state() == stateUnknown && isMoving && c.manager.isWatching() {
-		c.findings.Warn(c.manager.outageCode(), "", session.HowToFindCause(),
+		c.findings.Add(c.manager.outageCode(), "", session.HowToFindCause(),
 			"could not verify that the services are running: no node reports their status")
 	}
 	if snap.state() != stateDown {
@@ -219,7 +219,8 @@ func (c *recovery) endedOutages() (ps problem.Problems) {
 		}
 	}
 	for _, outcome := range slices.Sorted(maps.Keys(byOutcome)) {
-		ps.Warn(c.manager.outageCode(), "", howto.None, "%s %s", problem.AndList(byOutcome[outcome]), outcome)
+		ps.AddNote(problem.Harmless("it is a part of the error message, and says that the outage is over"),
+			c.manager.outageCode(), "", howto.None, "%s %s", problem.AndList(byOutcome[outcome]), outcome)
 	}
 	return ps
 }

@@ -21,6 +21,7 @@ import (
 	"clusterctl/cluster/operation/verify"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // Recheck is operation.Executor.Recheck.
@@ -208,6 +209,14 @@ func (w *Watch) FindServicesDown(ctx context.Context) (ps problem.Problems) {
 
 // WarnOfOutages warns of the services that are still down at the end of op undo.
 func (w *Watch) WarnOfOutages() { w.WarnOf("warning: ", w.recovery.downProblems()) }
+
+// leaveUndone warns of a part of the job that the run goes on without. It adds that to the plan's notes, where the caller
+// of the executor finds it after a success.
+func (w *Watch) leaveUndone(ps problem.Problems) {
+	undone := problem.Problems(lists.Map(ps, problem.Problem.AsUndone))
+	w.WarnOf("warning: ", undone)
+	w.Entry.Plan.Notes = lists.AppendNew(w.Entry.Plan.Notes, undone...)
+}
 
 // Explain adds the outages of this run, if there were any, to the cause of its failure.
 func (w *Watch) Explain(cause error) error { return w.recovery.explain(cause) }

@@ -92,7 +92,8 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 				"the node is the quorum device's tie breaker (quorum.device.net.tie_breaker)")
 		}
 		if n.Facts == nil {
-			ps.Warn(problem.CodeDevice, n.Name, howto.None,
+			ps.AddNote(problem.Harmless("with --offline, the admin has declared that the node does not return with its files"),
+				problem.CodeDevice, n.Name, howto.Step("Delete "+node.CertificatePath+" on the node before reconnecting it to this network"),
 				"the node's certificate cannot be revoked; if the node starts with its old files and can reach %s, it may block the quorum device",
 				device.Host)
 		}
@@ -104,7 +105,8 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 	case left != 1:
 		warnOfOddNodes(ps, device, left)
 	case dependsOnDevice: // the removal takes nothing from it, and the device is ready for a successor
-		ps.Warn(problem.CodeDevice, "",
+		ps.AddNote(problem.Harmless("the nodes that leave are down, so the last one depends on the device already"),
+			problem.CodeDevice, "",
 			howto.Join(howto.Step("Add a second node", howto.Tool("add", "NODE")),
 				howto.Or("Alternatively, remove the quorum device", howto.Tool("qdevice", "remove"))),
 			"only one node will remain, and its quorum may still depend on the quorum device")
@@ -117,7 +119,8 @@ func CheckDeviceLeave(v *view.View, ps *problem.Problems, leaving []*view.Node) 
 // warnOfOddNodes warns that ffsplit gains nothing with an odd number of nodes.
 func warnOfOddNodes(ps *problem.Problems, device *corosyncconf.Device, nodes int) {
 	if device.Algorithm == "ffsplit" && nodes%2 == 1 {
-		ps.Warn(problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", howto.Tool("qdevice", "remove")),
+		ps.AddNote(problem.Harmless("the cluster keeps quorum if the device or any one node fails"),
+			problem.CodeDevice, "", howto.Step("Add another node, or remove the quorum device", howto.Tool("qdevice", "remove")),
 			"a quorum device has no benefit with %d nodes; if the device goes down, "+
 				"the number of node failures that the cluster can tolerate drops by one", nodes)
 	}

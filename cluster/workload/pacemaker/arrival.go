@@ -9,10 +9,12 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker/failover"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -27,15 +29,19 @@ type Arrival struct {
 }
 
 // ForecastArrival asks the scheduler about the nodes on which a plan starts Pacemaker. machines are those that become
-// nodes.
+// nodes. It first adds the steps to the plan that keep a node in standby if it cannot be fenced.
 func ForecastArrival(ctx context.Context, v *view.View, p *node.Plan, machines []*node.Facts, nodes map[string]node.Node) Arrival {
 	on, arriving := Contact(v), arrivingNodes(v, p, machines)
 	if on == nil || !HasJoined(on) || len(arriving) == 0 {
 		return Arrival{}
 	}
+	entering := lists.Filter(arriving, func(n *view.Node) bool { return slices.Contains(machines, n.Facts) })
+	held := holdUnfenceable(ctx, v, p, entering, nodes)
+	arriving = slices.DeleteFunc(arriving, func(n *view.Node) bool { return slices.Contains(held, n.Name) })
+
 	now := on.Facts.Pacemaker
-	services := now.IDsWhere(func(r crm.Resource) bool { return r.IsActive() && !r.IsFenceDevice() })
-	if len(services) == 0 || on.Facts.Maintenance {
+	services := activeServices(now)
+	if len(arriving) == 0 || len(services) == 0 || on.Facts.Maintenance {
 		return Arrival{IsKnown: true}
 	}
 	if slices.ContainsFunc(p.Steps, func(s node.Step) bool { return s.Do.HasOp(op.KindUndrain) }) {
@@ -86,7 +92,7 @@ func (a Arrival) CheckNewNodes(ctx context.Context, v *view.View, nodes map[stri
 func arrivingNodes(v *view.View, p *node.Plan, machines []*node.Facts) []*view.Node {
 	var arriving []*view.Node
 	for _, name := range p.NodeNames() {
-		if !startsOn(p, name) {
+		if !slices.ContainsFunc(p.Steps, startsOn(name)) {
 			continue
 		}
 		n := v.Node(name)
@@ -102,10 +108,10 @@ func arrivingNodes(v *view.View, p *node.Plan, machines []*node.Facts) []*view.N
 	return arriving
 }
 
-func startsOn(p *node.Plan, name string) bool {
-	return slices.ContainsFunc(p.Steps, func(s node.Step) bool {
+func startsOn(name string) func(node.Step) bool {
+	return func(s node.Step) bool {
 		return slices.Contains(s.Do.Nodes, name) && op.Means(op.StartsPacemaker, s.Do.OpsFor(name)...)
-	})
+	}
 }
 
 // plannedID returns the id with which a plan expects a node to join, or 0.
@@ -146,24 +152,33 @@ func (x *examiner) include(arriving []*view.Node, known *crm.State, nodes map[st
 	}
 }
 
-// checkNewNodes reports as a harm each move that would stop a resource and then fail to start it.
-// Other risks of the new nodes are warnings.
+// checkNewNodes reports as a harm each move that would stop a resource, and then fail to start it or fail unnoticed.
 func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, change failover.Change) (ps problem.Problems) {
 	site := x.readSite(ctx)
 	risks, _ := site.Risks(change)
-	for _, risk := range risks {
-		if !slices.Contains(view.NamesOf(arriving), risk.Node) {
+	for _, r := range risks {
+		if !slices.Contains(view.NamesOf(arriving), r.Node) {
 			continue
 		}
-		i := slices.IndexFunc(change.Planned, func(m crm.Move) bool { return m.Resource == risk.Subject && len(m.From) > 0 })
-		if i < 0 || !site.Blocks(change.Planned[i:i+1]) || !risk.IsFault || site.LacksAgent(risk.Subject, risk.Node) {
-			ps.Warn(risk.Code, "", risk.Remedy, "%s", risk.Message)
-			continue
+
+		isMoved := slices.ContainsFunc(change.Planned, func(m crm.Move) bool { return m.Resource == r.Subject && len(m.From) > 0 })
+		switch {
+		case !isMoved || site.LacksAgent(r.Subject, r.Node):
+			ps.AddNote(problem.Harmless("no running instance is stopped for the new node"), r.Code, "", r.Remedy, "%s", r.Message)
+		case r.ShowsAtStart:
+			ps = append(ps, WatchedDoubt(r))
+		default:
+			ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(r.Subject, r.Node)...))
+			remedy := howto.Join(r.Remedy, howto.Or("Alternatively, ban "+r.Subject+" from "+r.Node, ban))
+			ps.AddHarm(r.HarmKind(), r.AcceptCode(), []string{r.Subject}, "", remedy,
+				"Pacemaker would move %s to %s, but %s", r.Subject, r.Node, r.Message)
 		}
-		ban := view.CommandOnNode(x.on, ssh.Quote(change.Before.BanCommand(risk.Subject, risk.Node)...))
-		remedy := howto.Join(risk.Remedy, howto.Or("Alternatively, ban "+risk.Subject+" from "+risk.Node, ban))
-		ps.AddHarm(problem.Outage, risk.AcceptCode(), []string{risk.Subject}, "", remedy,
-			"Pacemaker would move %s to %s, but %s", risk.Subject, risk.Node, risk.Message)
 	}
 	return ps
+}
+
+// WatchedDoubt returns the note for a risk with ShowsAtStart, in a plan whose moves the executor watches.
+func WatchedDoubt(r risk.Risk) problem.Problem {
+	return problem.New(problem.Warning, r.Code, "", r.Remedy, "%s; if the start fails, clusterctl will bring the resource back", r.Message).
+		AsNote(problem.Harmless("the executor watches the move, and takes it back if the resource does not start"))
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
@@ -86,7 +87,7 @@ func WarnOfLostCorosync(ps *problem.Problems, n *view.Node) {
 }
 
 // CheckStop accepts an orderly stop of Pacemaker, unless resources cannot stop.
-func CheckStop(ps *problem.Problems, n *view.Node) {
+func CheckStop(ps *problem.Problems, n *view.Node, stop risk.Stop) {
 	if n.Facts.Fencing == node.FencingUnknown && view.IsActive(n) {
 		ps.AddHarm(problem.Outage, problem.CodePacemaker, []string{n.Name}, n.Name, howto.Say(howToAsk),
 			"cannot get Pacemaker status, so the effect on the node's resources is unknown")
@@ -106,41 +107,57 @@ func CheckStop(ps *problem.Problems, n *view.Node) {
 			"%s; sbd may reset the node if Pacemaker shuts down with %s still running", why, resourceList(unmanaged))
 		return
 	}
-	ps.Warn(problem.CodeUnmanaged, n.Name, howto.Step("Bring the node back into the cluster before Pacemaker manages these resources again. "+
-		"Otherwise the node will be fenced, or the resources will run on two nodes at once"),
-		"%s; Pacemaker will not stop or move %s, which may keep running on this node", why, resourceList(unmanaged))
+
+	left := problem.New(problem.Warning, problem.CodeUnmanaged, n.Name, remedy,
+		"%s; Pacemaker will not stop or move %s", why, resourceList(unmanaged))
+
+	switch {
+	case stop.KeepsResources: // the admin has asked for exactly this
+	case stop.ComesBack():
+		left.SetRemedy(howto.Step("Leave these resources unmanaged until the command has finished"))
+		*ps = append(*ps, left.AsNote(problem.Harmless("Pacemaker starts no second copy of an unmanaged resource, and the node returns")))
+	case stop.IsWholeCluster && (stop.Purpose == risk.PowerOff || stop.Purpose == risk.Leave):
+		*ps = append(*ps, left.AsNote(problem.Harmless("either the machines go down too, or no Pacemaker is left to start a second copy")))
+	case stop.IsWholeCluster && n.Facts.Pacemaker.Fencing:
+		*ps = append(*ps, left.AsNote(problem.Harmless("no Pacemaker keeps running, and a start without this node needs consent to its fencing")))
+	default:
+		ps.AddHarm(problem.RunsTwice, problem.CodeUnmanaged, unmanaged, n.Name, remedy,
+			"%s, so %s would keep running on this node; while the node is out of the cluster, "+
+				"Pacemaker could start a second copy or fence the node", why, resourceList(unmanaged))
+	}
 }
 
-// CheckResourcesLeave refuses to remove a node on which resources would keep running. Pacemaker
-// forgets them with the node, and would start them a second time.
-func CheckResourcesLeave(ps *problem.Problems, v *view.View, n *view.Node, force bool) {
-	if force {
+// WarnOfUnseenResources adds the harm of a removal if resources may be running that the node itself does not report.
+// Pacemaker forgets them with the node, and would start them a second time. CheckStop covers those that it reports.
+func WarnOfUnseenResources(ps *problem.Problems, v *view.View, n *view.Node) {
+	if n.Facts.Fencing == node.FencingUnknown {
+		ps.AddHarm(problem.RunsTwice, problem.CodeUnmanaged, []string{n.Name}, n.Name, howto.Say(howToAsk),
+			"Pacemaker is not reporting its status, so unmanaged resources may keep running on this node; "+
+				"after the removal, a second copy could start on another node")
+	}
+
+	on := Contact(v)
+	if n.Facts.Pacemaker != nil || on == nil {
 		return
 	}
-	CheckKnown(ps, n, "If you are sure that no resources are running on the node, use --force.")
-	if on := Contact(v); n.Facts.Pacemaker == nil && on != nil { // the others remember what it has left running
-		if unmanaged := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, isUnmanaged); len(unmanaged) > 0 {
-			ps.Add(problem.CodeUnmanaged, n.Name,
-				howto.Join(howto.Step("Start the cluster services on the node", howto.Tool("start", n.Name)),
-					howto.Step("Then put the resources back under Pacemaker's control before you remove the node")),
-				"Pacemaker left %s running on this node; after the removal, a second copy could start on another node", resourceList(unmanaged))
-		}
-	}
-	if unmanaged := resourcesOn(n, isUnmanaged); len(unmanaged) > 0 {
-		why, remedy := howToManage(n)
-		ps.Add(problem.CodeUnmanaged, n.Name, remedy,
-			"%s, so %s would keep running on this node; a second copy could start on another node", why, resourceList(unmanaged))
+	if unmanaged := resourcesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}, isUnmanaged); len(unmanaged) > 0 {
+		ps.AddHarm(problem.RunsTwice, problem.CodeUnmanaged, unmanaged, n.Name,
+			howto.Join(howto.Step("Start the cluster services on the node", howto.Tool("start", n.Name)),
+				howto.Step("Then put the resources back under Pacemaker's control before you remove the node")),
+			"Pacemaker left %s running on this node; after the removal, a second copy could start on another node", resourceList(unmanaged))
 	}
 }
 
 // WarnOfUncleanRemoval warns that the removal of a node which does not answer takes the place of its fencing.
+// --offline accepts that harm.
 func WarnOfUncleanRemoval(ps *problem.Problems, v *view.View, n *view.Node) {
 	on := Contact(v)
 	if on == nil || !on.Facts.Pacemaker.Member(n.Conf.ID).Unclean {
 		return
 	}
 	if ids := ServicesOn(&view.Node{Conf: n.Conf, Facts: on.Facts}); len(ids) > 0 {
-		ps.Warn(problem.CodeFenced, n.Name, howto.Step("Make sure that the node is powered off, or its resources will run on two nodes at once"),
+		ps.AddHarm(problem.RunsTwice, problem.CodeFence, []string{n.Name}, n.Name,
+			howto.Step("Make sure that the node is powered off, or its resources will run on two nodes at once"),
 			"the node has not been fenced; once it is removed, Pacemaker will start %s on other nodes without fencing it", resourceList(ids))
 	}
 }
@@ -301,7 +318,8 @@ func WarnOfStoppedSince(ps *problem.Problems, v *view.View, before *crm.Baseline
 	}
 	isOff := func(r crm.Resource) bool { return r.Disabled && !r.IsActive() && before.Running[r.ID] > 0 }
 	if off := on.Facts.Pacemaker.IDsWhere(isOff); len(off) > 0 {
-		ps.Warn(problem.CodeResource, "", howto.Step("To start them again, use pcs resource enable or crm resource start"),
+		ps.AddNote(problem.Harmless("an admin has stopped them, and not this operation"),
+			problem.CodeResource, "", howto.Step("To start them again, use pcs resource enable or crm resource start"),
 			"some resources were disabled during the operation, and are still stopped: %s", resourceList(off))
 	}
 }
@@ -317,7 +335,10 @@ func CheckRunsAsBefore(ps *problem.Problems, v *view.View, before *crm.Baseline)
 		ps.Add(problem.CodePacemaker, "", howToDiagnose(), "cannot get the current resource status from Pacemaker")
 		return
 	}
-	if lost := before.ShortfallIn(on.Facts.Pacemaker); len(lost) > 0 {
+
+	// A fence device stops with its node's Pacemaker, and stays stopped while it is unmanaged. It can be used all the same.
+	idleDevices := on.Facts.Pacemaker.IDsWhere(func(r crm.Resource) bool { return r.IsFenceDevice() && !r.Managed && !r.Failed })
+	if lost := lists.Without(before.ShortfallIn(on.Facts.Pacemaker), idleDevices); len(lost) > 0 {
 		ps.Add(problem.CodeResource, "", howToDiagnose(), "some resources have not fully recovered: %s", resourceList(lost))
 	}
 }

@@ -50,7 +50,8 @@ func oldestFeatureSet(v *view.View, stopped []string) string {
 
 func compareSets(a, b string) int { return parseFeatureSet(a).compare(parseFeatureSet(b)) }
 
-// CheckFeatureSet refuses to start a Pacemaker that the members' DC would reject. It only warns if they need the node's vote.
+// CheckFeatureSet refuses to start a Pacemaker that the members' DC would reject. If they need the node's vote,
+// the node starts, and that part of the job stays undone.
 func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
 	own := f.PacemakerFeatureSet
 	if f.Pacemaker != nil { // Debian starts it on a new machine
@@ -61,14 +62,18 @@ func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
 	switch theirs := oldestFeatureSet(members, nil); {
 	case theirs == "" || own == "" && !f.Units["pacemaker"].Loaded:
 	case own == "":
-		ps.Warn(problem.CodeNotKnown, f.Node,
+		ps.AddNote(problem.Harmless("a Pacemaker that is rejected runs nothing, and the wait for its join fails"),
+			problem.CodeNotKnown, f.Node,
 			howto.Step("Run this on the node and on a cluster member, and compare the feature sets", howto.Shell("pacemakerd --features")),
 			"cannot tell whether Pacemaker can join the cluster: pacemakerd --features did not report a feature set (the cluster uses %s)",
 			theirs)
 	case compareSets(own, theirs) < 0:
-		ps.Report(!members.IsQuorate(), problem.New(problem.Error, problem.CodeVersion, f.Node,
-			howto.Step("Install the same Pacemaker version as on the existing members"),
-			"Pacemaker is too old to join the cluster: this node has feature set %s, but the cluster uses %s", own, theirs))
+		p := problem.New(problem.Error, problem.CodeVersion, f.Node, howto.Step("Install the same Pacemaker version as on the existing members"),
+			"Pacemaker is too old to join the cluster: this node has feature set %s, but the cluster uses %s", own, theirs)
+		if !members.IsQuorate() {
+			p = p.AsUndone()
+		}
+		*ps = append(*ps, p)
 	}
 }
 

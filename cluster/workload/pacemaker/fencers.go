@@ -3,6 +3,7 @@ package pacemaker
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"clusterctl/cluster/format/crm"
@@ -29,14 +30,28 @@ func CheckDisklessSBD(ps *problem.Problems, v *view.View, n *view.Node) {
 // CheckCorosyncStop accepts sbd beside an orderly stop: it sees pacemaker shut down cleanly, and systemd
 // stops it with corosync. It accepts a lock manager only if pacemaker stops it.
 func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
-	if sbd := n.Facts.Units["sbd"]; sbd.Running() && !sbd.Enabled {
-		ps.Warn(problem.CodeFence, n.Name, howto.Step("Enable sbd", view.CommandOnNode(n, "systemctl enable sbd")),
-			"sbd is running but not enabled, so it will not start the next time corosync starts")
-	}
 	controllers := resourcesOn(n, crm.Resource.IsDLM)
 	isManaged := len(resourcesOn(n, func(r crm.Resource) bool { return r.IsDLM() && r.Managed })) > 0
 	if !isManaged && (usesDLM(n.Facts) || len(controllers) > 0) {
 		refuseDLM(ps, n.Name)
+	}
+}
+
+// WarnOfDisabledSBD adds the harm of a node that would return without the sbd on which its fencing relies.
+// An admin who is removing sbd has changed the CIB first.
+func WarnOfDisabledSBD(ps *problem.Problems, n *view.Node) {
+	f := n.Facts
+	if !runsSBD(f) || f.Units["sbd"].Enabled || f.Pacemaker == nil || !f.Pacemaker.Fencing {
+		return
+	}
+
+	isSBDDevice := func(r crm.Resource) bool {
+		return r.IsFenceDevice() && !r.Disabled && strings.HasSuffix(r.Agent, "sbd")
+	}
+	if !f.NoWatchdogFencing || slices.ContainsFunc(f.Pacemaker.Resources, isSBDDevice) {
+		ps.AddHarm(problem.RunsTwice, problem.CodeFence, []string{n.Name}, n.Name,
+			howto.Step("Enable sbd", view.CommandOnNode(n, "systemctl enable sbd")),
+			"sbd is running but not enabled, so it will not start with corosync again, and fencing would no longer reset this node")
 	}
 }
 
@@ -60,7 +75,7 @@ func WarnOfDLMAddresses(p *node.Plan, v *view.View, conf corosyncconf.Config) {
 	users := activeMembersWith(v, usesDLM)
 	stopsAll := func(s risk.Stop) bool { return s.IsWholeCluster }
 	if len(users) > 0 && slices.ContainsFunc(conf.Nodes, hasMoved) && !slices.ContainsFunc(p.Stops, stopsAll) {
-		p.Notes.Warn(problem.CodeLeftToDo, "",
+		p.Notes.AddUndone(problem.CodeLeftToDo, "",
 			howto.Join(
 				howto.Step("Stop and start the whole cluster", howto.Tool("stop", "--all"), howto.Tool("start", "--all")),
 				howto.Step("Until then, keep the old networks up and do not restart individual nodes")),
@@ -84,7 +99,7 @@ func WarnOfNewClusterName(ps *problem.Problems, v *view.View, name string) {
 func WarnOfIdleSBD(ps *problem.Problems, nodes []*view.Node) {
 	idle := lists.Filter(nodes, func(n *view.Node) bool { return usesSBD(n.Facts) && !runsSBD(n.Facts) })
 	if len(idle) > 0 {
-		ps.Warn(problem.CodeFence, "",
+		ps.AddHarm(problem.Reset, problem.CodeFence, view.NamesOf(idle), "",
 			howto.If("If you do not intend to use sbd, disable it on each affected node first",
 				howto.OnEach(view.NamesOf(idle), "systemctl disable sbd")...),
 			"sbd is enabled but not running on %s; "+

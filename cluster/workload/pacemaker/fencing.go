@@ -12,7 +12,6 @@ import (
 	"clusterctl/cluster/workload/pacemaker/fencing"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
-	"clusterctl/ssh"
 )
 
 // readFencing asks the members about their fence devices. None logs in.
@@ -54,23 +53,15 @@ func (x *examiner) findUnfenceable(ctx context.Context, v *view.View) []risk.Ris
 func FenceRaceWarning() problem.Problem {
 	return problem.New(problem.Warning, problem.CodeTwoNode, "",
 		howto.Join(AddDevice, howto.Or("Alternatively, give one node a head start by setting priority-fencing-delay or pcmk_delay_base")),
-		"with two_node, the nodes may fence each other if they lose contact (fence race)")
+		"with two_node, the nodes may fence each other if they lose contact (fence race)").
+		AsNote(problem.Harmless("it takes a later failure of all links, in which Pacemaker has to fence one of the two in any case"))
 }
 
-func fenceDeviceWarning(newNode string) problem.Problem {
-	return problem.New(problem.Warning, problem.CodeLeftToDo, newNode,
-		howto.Join(howto.Step("Make sure that a fence device covers the new node"),
-			howto.Step("On an existing member, list the devices that can fence the new node",
-				howto.OnAny(ssh.Quote("stonith_admin", "--list", newNode)))),
-		"fencing is enabled, but clusterctl does not configure fence devices (STONITH) for new nodes")
-}
-
-// DropSettledWarnings removes the warnings about fencing that the admin has already dealt with. Planners cannot know that,
-// because the fence devices are not among the facts. The warnings stay if the CIB cannot be read.
+// DropSettledWarnings removes the warning of a fence race if the admin has already dealt with it. Planners cannot know that,
+// because the fence devices are not among the facts. The warning stays if the CIB cannot be read.
 func DropSettledWarnings(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) {
 	isAboutRace := func(note problem.Problem) bool { return note == FenceRaceWarning() }
-	isAboutDevice := func(note problem.Problem) bool { return note == fenceDeviceWarning(note.Node) }
-	if v == nil || !slices.ContainsFunc(p.Notes, isAboutRace) && !slices.ContainsFunc(p.Notes, isAboutDevice) {
+	if v == nil || !slices.ContainsFunc(p.Notes, isAboutRace) {
 		return
 	}
 
@@ -86,9 +77,7 @@ func DropSettledWarnings(ctx context.Context, v *view.View, p *node.Plan, nodes 
 			voters = append(voters, cmp.Or(x.on.Facts.Pacemaker.Member(n.ID).Name, n.Label()))
 		}
 	}
-	isStaggered := len(voters) == 2 && devices.Staggers(voters[0], voters[1])
-
-	p.Notes = slices.DeleteFunc(p.Notes, func(note problem.Problem) bool {
-		return isAboutRace(note) && isStaggered || isAboutDevice(note) && devices.Lists(note.Node)
-	})
+	if len(voters) == 2 && devices.Staggers(voters[0], voters[1]) {
+		p.Notes = slices.DeleteFunc(p.Notes, isAboutRace)
+	}
 }

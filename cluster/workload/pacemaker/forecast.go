@@ -41,6 +41,8 @@ type Stranded struct {
 	Lagging []crm.Candidate
 	// IsFault is set if a failure keeps it off a node.
 	IsFault bool
+	// NeedsLostRole is set if it depends on a promoted role that lacks a successor.
+	NeedsLostRole bool
 }
 
 // ForecastStops asks the scheduler about stops that follow each other, and returns a forecast for each.
@@ -183,7 +185,15 @@ func (s *simulation) forecastDown(stop risk.Stop, at int) Forecast {
 		}
 		why := explainStranded(s.on, s.site, *m, phase, now.Constraints, after)
 		m.Reason, m.IsLocked = strings.Join(why.reasons, "; "), why.isLocked
-		f.Stranded = append(f.Stranded, Stranded{*m, why.remedy(), m.Role == crm.Promoted, why.lagging, why.isFault})
+		f.Stranded = append(f.Stranded, Stranded{
+			Move: *m, Remedy: why.remedy(), LacksSuccessor: m.Role == crm.Promoted, Lagging: why.lagging, IsFault: why.isFault,
+		})
+	}
+	for i, r := range f.Stranded {
+		needed := needsOf(after, now.Constraints, r.Resource)
+		f.Stranded[i].NeedsLostRole = slices.ContainsFunc(f.Stranded, func(other Stranded) bool {
+			return other.LacksSuccessor && slices.Contains(needed, other.Resource)
+		})
 	}
 	f.Unconfirmed = findUnconfirmed(now, f.Down)
 	checkStopped(&f.Hangs, phase.Nodes, now, after)

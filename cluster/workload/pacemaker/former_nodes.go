@@ -33,14 +33,16 @@ func WarnOfReferences(ctx context.Context, ps *problem.Problems, v *view.View, n
 	}
 	x.readPlacement(ctx)
 	if x.constraintsErr != nil {
-		ps.Warn(problem.CodeLeftover, "", howto.Step("After the removal, run", howto.Tool("doctor")),
+		ps.AddNote(problem.Harmless("a reference to a node that does not exist has no effect"),
+			problem.CodeLeftover, "", howto.Step("After the removal, run", howto.Tool("doctor")),
 			"cannot determine whether Pacemaker's configuration refers to %s: %v", problem.OrList(names), x.constraintsErr)
 		return
 	}
 
 	const lead = "After the removal, delete the references on any node, unless a successor gets the same name"
 	if places, remedy := x.referencesTo(lead, names...); places != "" {
-		ps.Warn(problem.CodeLeftover, "", remedy, "Pacemaker's configuration will still refer to %s in %s", problem.OrList(names), places)
+		ps.AddNote(problem.Harmless("a reference to a node that does not exist has no effect"),
+			problem.CodeLeftover, "", remedy, "Pacemaker's configuration will still refer to %s in %s", problem.OrList(names), places)
 	}
 }
 

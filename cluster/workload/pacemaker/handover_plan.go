@@ -45,7 +45,8 @@ func (h Handover) Decide(ps *problem.Problems, j *view.Joining) HandoverFiles {
 		if f.Units["pacemaker"].Loaded { // its package brings the owner of the key
 			g.key = key
 		} else if key != nil {
-			ps.Warn(problem.CodeLeftToDo, f.Node,
+			ps.AddNote(problem.Harmless("only Pacemaker reads the key; if the members run it, its absence is reported as undone"),
+				problem.CodeLeftToDo, f.Node,
 				howto.Step("Use --prepare to install Pacemaker first, or copy the key later and set its owner to hacluster:haclient"),
 				"Pacemaker is not installed, so %s will not be copied to this node", pacemakerKeyPath)
 		}
@@ -68,7 +69,8 @@ func (h Handover) pacemakerKey(ps *problem.Problems) []byte {
 		}
 	}
 	if len(holders) > 1 {
-		ps.Warn(problem.CodeKeyDrift, "",
+		ps.AddNote(problem.Harmless("no member gets another key, and the new nodes match most members"),
+			problem.CodeKeyDrift, "",
 			howto.Step("Copy this key to the remaining members. Remote nodes and bundles require the same key on every node"),
 			"%s is not the same on all members; new nodes will get the key from %s", pacemakerKeyPath, problem.AndList(holders[string(key)]))
 	}
@@ -113,11 +115,11 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 		switch missing := slices.IndexFunc(accounts, isMissing); {
 		case exists && bytes.Equal(text, files[name]):
 		case exists:
-			ps.Warn(problem.CodeLeftToDo, f.Node,
+			ps.AddUndone(problem.CodeLeftToDo, f.Node,
 				howto.If("If the files should match, copy the file from an existing member, then restart the cluster services", restart),
 				"%s/%s differs from the copy on the existing members and will not be replaced", uidgidDir, name)
 		case missing >= 0:
-			ps.Warn(problem.CodeLeftToDo, f.Node,
+			ps.AddUndone(problem.CodeLeftToDo, f.Node,
 				howto.Step("Create the user or group, copy the file from an existing member, then restart the cluster services", restart),
 				"%s/%s will not be copied: %s %q does not exist on this node, which would prevent corosync from starting",
 				uidgidDir, name, accounts[missing].kind, accounts[missing].name)
@@ -130,26 +132,27 @@ func (h Handover) uidgidFor(ps *problem.Problems, f *node.Facts) map[string][]by
 
 // noteLeftToDo names what pcs would also give a node, and what only the admin knows.
 func (h Handover) noteLeftToDo(ps *problem.Problems, f *node.Facts) {
-	note := func(applies func(inventory) bool, message string, remedy howto.Remedy) {
-		if i := slices.IndexFunc(h.members, applies); i >= 0 {
-			ps.Warn(problem.CodeLeftToDo, f.Node, remedy, "%s", message)
+	if slices.ContainsFunc(h.members, func(m inventory) bool { return m.usesPCS }) {
+		ps.AddNote(problem.Harmless("neither Pacemaker nor clusterctl needs pcsd"), problem.CodeLeftToDo, f.Node,
+			howto.Join(
+				howto.Step("Afterwards, set the hacluster password and start pcsd on the new node",
+					howto.Manual("passwd hacluster && systemctl enable --now pcsd")),
+				howto.Step("Then authenticate the node from an existing member", howto.Manual(ssh.Quote("pcs", "host", "auth", view.JoiningServiceName(f))))),
+			"the cluster uses pcs, but pcs is not yet authenticated to this node")
+	}
+
+	leaveUndone := func(applies func(inventory) bool, message string, remedy howto.Remedy) {
+		if slices.ContainsFunc(h.members, applies) {
+			ps.AddUndone(problem.CodeLeftToDo, f.Node, remedy, "%s", message)
 		}
 	}
-	note(func(m inventory) bool { return m.usesPCS }, "the cluster uses pcs, but pcs is not yet authenticated to this node",
-		howto.Join(
-			howto.Step("Afterwards, set the hacluster password and start pcsd on the new node",
-				howto.Manual("passwd hacluster && systemctl enable --now pcsd")),
-			howto.Step("Then authenticate the node from an existing member", howto.Manual(ssh.Quote("pcs", "host", "auth", view.JoiningServiceName(f))))))
-	note(func(m inventory) bool { return m.usesBooth }, "the booth configuration will not be copied to this node",
+	leaveUndone(func(m inventory) bool { return m.usesBooth }, "the booth configuration will not be copied to this node",
 		howto.Step("Afterwards, copy /etc/booth to the node, or run this on an existing member", howto.OnAny("pcs booth sync")))
-	if slices.ContainsFunc(h.members, func(m inventory) bool { return m.facts.Fencing == node.FencingOn && !runsSBD(m.facts) }) {
-		*ps = append(*ps, fenceDeviceWarning(view.JoiningServiceName(f)))
-	}
 	isMissing := func(path string) bool { return !slices.Contains(h.newNodes[f.Node].sbdDropIns, path) }
-	note(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },
+	leaveUndone(func(m inventory) bool { return runsSBD(m.facts) && slices.ContainsFunc(m.sbdDropIns, isMissing) },
 		"/etc/systemd/system/sbd.service.d will not be copied to this node; sbd needs it if SBD_DELAY_START sets a long delay",
 		howto.Step("Copy the directory to the node first, then run this on the node", howto.Shell("systemctl daemon-reload")))
-	note(func(m inventory) bool { return m.unusual != "" },
+	leaveUndone(func(m inventory) bool { return m.unusual != "" },
 		"files in "+uidgidDir+" with special characters in their names will not be copied to this node",
 		howto.Step("Afterwards, copy the files manually and restart the cluster services", howto.Tool("restart", f.Node)))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/machine"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
@@ -14,6 +15,14 @@ import (
 
 // bringsCIB reports whether pacemaker has a configuration on a machine. One that was just installed is about to write its first.
 func bringsCIB(f *node.Facts) bool { return f.CIB || Runs(f) }
+
+// activeServices returns the resources that run, apart from fence devices. s may be nil.
+func activeServices(s *crm.State) []string {
+	if s == nil {
+		return nil
+	}
+	return s.IDsWhere(func(r crm.Resource) bool { return r.IsActive() && !r.IsFenceDevice() })
+}
 
 // CheckFounder refuses a machine that cannot be a node of a new Pacemaker cluster.
 func CheckFounder(ps *problem.Problems, f *node.Facts) {
@@ -39,8 +48,13 @@ func SetCIBAside(ps *problem.Problems, j *view.Joining) []node.Step {
 		if bringsCIB(f) {
 			nodes = append(nodes, f.Node)
 		}
-		if f.CIB {
-			ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
+		if running := activeServices(f.Pacemaker); len(running) > 0 {
+			ps.AddHarm(problem.Outage, problem.CodeResource, running, f.Node,
+				howto.If("If you still need these resources, first configure them in the cluster that the node joins"),
+				"the node's own Pacemaker configuration will be renamed to %s.bak, so %s will stop", node.CIBPath, resourceList(running))
+		} else if f.CIB {
+			ps.AddNote(problem.Harmless("none of its resources is running, and a copy stays"),
+				problem.CodeOtherCluster, f.Node, howto.If("If you still need its resources, configure them again from that copy"),
 				"the existing Pacemaker configuration will be renamed to %s.bak", node.CIBPath)
 		}
 	}
@@ -133,7 +147,7 @@ func warnOfMissingPacemaker(j *view.Joining, ps *problem.Problems) {
 		if j.Members != nil {
 			remedy = howToInstall(f, Unit)
 		}
-		ps.Warn(problem.CodeNotInstalled, f.Node, remedy, "Pacemaker is not installed, but the other nodes use it")
+		ps.AddUndone(problem.CodeNotInstalled, f.Node, remedy, "Pacemaker is not installed, but the other nodes use it")
 	}
 }
 

@@ -39,8 +39,10 @@ func KeepResources(v *view.View, notes *problem.Problems, restarted []string) (K
 	}
 	state := contact.Facts.Pacemaker
 	if ids := state.IDsWhere(func(r crm.Resource) bool { return r.Role == crm.Promoted }); len(ids) > 0 {
-		notes.Warn(problem.CodeResource, "", howto.None, "restarting clears the promotion scores for %s; "+
-			"the promoted role will move unless the resource agent restores the scores when probed", resourceList(ids))
+		notes.AddNote(problem.Harmless("at worst Pacemaker promotes another instance, which is only a pause"),
+			problem.CodeResource, "", howto.Step("If the role must stay where it is, first check that the agent sets its score in a probe"),
+			"restarting clears the promotion scores for %s; "+
+				"the promoted role will move unless the resource agent restores the scores when probed", resourceList(ids))
 	}
 	if state.Maintenance {
 		return KeptResources{}, nil

@@ -3,6 +3,7 @@ package pacemaker
 import (
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -86,19 +87,23 @@ func mayFence(v *view.View, p *node.Plan, w quorumcheck.Witness) bool {
 	})
 }
 
-// warnOfRollback warns if a plan stops Pacemaker on all members while nodes are away. Its rollback starts a Pacemaker that no longer
-// knows how those have left.
-func warnOfRollback(ps *problem.Problems, v *view.View, p *node.Plan) {
+// FencedAfterStop returns the absent nodes that Pacemaker would fence if it stopped on these nodes and started again.
+// Once it has stopped on all members, it no longer knows how the absent ones have left.
+func FencedAfterStop(v *view.View, stopping []string) []string {
 	running := runningMembers(v)
-	if len(running) == 0 || !v.IsQuorate() || v.Node(running[0]).Facts.Fencing == node.FencingOff {
-		return
+	stopsEverywhere := len(running) > 0 && len(lists.Without(running, stopping)) == 0
+	if !stopsEverywhere || !v.IsQuorate() || v.Node(running[0]).Facts.Fencing == node.FencingOff {
+		return nil
 	}
+	return lists.Without(v.Names(), v.NamesIn(view.Partitions(v)[0]))
+}
 
-	away := lists.Without(v.Names(), v.NamesIn(view.Partitions(v)[0]))
-	stopsEverywhere := len(lists.Without(running, nodesWith(p.StepActs(), op.StopsPacemaker))) == 0
+// warnOfRollback adds the harm of a rollback that would start Pacemaker anew while nodes are away.
+func warnOfRollback(ps *problem.Problems, v *view.View, p *node.Plan) {
+	away := FencedAfterStop(v, nodesWith(p.StepActs(), op.StopsPacemaker))
 	startsOnlyInRollback := len(nodesWith(p.UndoActs(), op.StartsPacemaker)) > 0 && len(nodesWith(p.StepActs(), op.StartsPacemaker)) == 0
-	if len(away) > 0 && stopsEverywhere && startsOnlyInRollback {
-		ps.Warn(problem.CodeFence, "", howto.Step("Do not interrupt the command"),
+	if len(away) > 0 && startsOnlyInRollback {
+		ps.AddHarm(problem.Reset, problem.CodeFence, away, "", advice.HowToBringBack(v, away...),
 			"if this command fails or is interrupted, its rollback starts Pacemaker again, which then fences %s (startup-fencing)",
 			problem.AndList(away))
 	}

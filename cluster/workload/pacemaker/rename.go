@@ -50,17 +50,15 @@ func EditsForRename(ps *problem.Problems, v *view.View, n *view.Node, cib []byte
 				howto.Or("Otherwise, change the entry to "+from)),
 			"the following fence devices already list %s and could power off the wrong machine: %s", to, problem.AndList(r.Claiming))
 	}
-	if len(r.Devices) > 0 {
-		ps.Warn(problem.CodeResource, "", howto.None, "Pacemaker will restart the following fence devices to apply the new name: %s",
-			problem.AndList(r.Devices))
-	}
 	if len(r.Unfencing) > 0 {
-		ps.Warn(problem.CodeResource, "", howto.None,
+		ps.AddNote(problem.Harmless("a restart is only a pause, and the plan checks that the resources run again"),
+			problem.CodeResource, "", howto.Step("Rename the node at a time when the resources may restart"),
 			"updating %s will cause Pacemaker to unfence all nodes, which may restart their resources",
 			problem.AndList(r.Unfencing))
 	}
 	for _, id := range r.Bans {
-		ps.Warn(problem.CodeLeftMove, "",
+		ps.AddNote(problem.Harmless("the constraint works as before, and only its id is outdated"),
+			problem.CodeLeftMove, "",
 			howto.If("When the ban is no longer needed, delete it by running this on any node", howto.OnAny("pcs constraint delete "+id)),
 			"constraint %s will keep the old node name in its id, so crm_resource --clear --node %s will not find it", id, to)
 	}

@@ -141,14 +141,15 @@ func RestoreSteps(p *node.Plan, a *backupfile.Archive, j *view.Joining, members 
 func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []string) {
 	for _, dir := range []string{"/etc/booth/", "/etc/systemd/system/sbd.service.d/", "/var/lib/pacemaker/lrm/secrets/"} {
 		if i := slices.IndexFunc(a.Nodes, func(n backupfile.Node) bool { return len(a.Below(n.Dir()+dir[1:])) > 0 }); i >= 0 {
-			ps.Warn(problem.CodeAfterRestore, "",
+			ps.AddUndone(problem.CodeAfterRestore, "",
 				howto.Say("Extract "+a.Nodes[i].Dir()+dir[1:]+" from the backup using age and tar, then copy it to the nodes."),
 				"%s is in the backup but is not restored automatically", dir)
 		}
 	}
 	warnOfServiceSettings(ps, a)
 	if slices.Contains(a.Packages, "pcs") {
-		ps.Warn(problem.CodeAfterRestore, "",
+		ps.AddNote(problem.Harmless("neither Pacemaker nor clusterctl needs pcsd"),
+			problem.CodeAfterRestore, "",
 			howto.Join(
 				howto.Step("Set the hacluster password and start pcsd on each node",
 					howto.Manual("passwd hacluster && systemctl enable --now pcsd")),
@@ -156,7 +157,8 @@ func noteAfterRestore(ps *problem.Problems, a *backupfile.Archive, names []strin
 					howto.Manual(ssh.Quote(append([]string{"pcs", "host", "auth"}, names...)...)))),
 			"pcs is not yet authenticated to the new nodes")
 	}
-	ps.Warn(problem.CodeAfterRestore, "",
+	ps.AddNote(problem.Harmless("nothing ran on these machines before, and restore promises to start no resource"),
+		problem.CodeAfterRestore, "",
 		howto.Join(howto.Step("Restore the application data, and check that the fence devices point to the new machines"),
 			howto.Step("Then, on any node, clear the failures and turn off maintenance mode",
 				howto.OnAny("crm_resource --cleanup && crm_attribute --name maintenance-mode --delete"))),
@@ -171,7 +173,7 @@ func warnOfServiceSettings(ps *problem.Problems, a *backupfile.Archive) {
 	for _, path := range []string{"default/pacemaker", "sysconfig/pacemaker", "default/corosync-qdevice", "sysconfig/corosync-qdevice"} {
 		hasSettings := func(n backupfile.Node) bool { return variableWithValue.Match(a.Files[n.Dir()+"etc/"+path]) }
 		if i := slices.IndexFunc(a.Nodes, hasSettings); i >= 0 {
-			ps.Warn(problem.CodeAfterRestore, "",
+			ps.AddUndone(problem.CodeAfterRestore, "",
 				howto.Say("Extract "+a.Nodes[i].Dir()+"etc/"+path+" from the backup using age and tar, then copy the settings you need."),
 				"/etc/%s is in the backup but is not restored automatically", path)
 		}

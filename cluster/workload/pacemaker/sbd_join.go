@@ -62,7 +62,8 @@ func (h Handover) decideSBD(ps *problem.Problems, members *view.View, f *node.Fa
 			g.sbdBoot = op.KindDisableUnit
 		}
 		if idle := activeMembersWith(members, usesSBD); len(idle) > 0 {
-			ps.Warn(problem.CodeLeftToDo, f.Node,
+			ps.AddNote(problem.Harmless("the new node matches the members as they run now, and no corosync restarts"),
+				problem.CodeLeftToDo, f.Node,
 				howto.Join(howto.If("If you intend to use sbd, configure it on this node as well"),
 					howto.Or("Otherwise, disable sbd on "+problem.NamesOrCount(idle), howto.OnEach(idle, "systemctl disable sbd")...)),
 				"skipping sbd setup because no member is running sbd; however, sbd is enabled on %s and will start when corosync restarts",

@@ -58,7 +58,8 @@ func CheckSBDTimeouts(ps *problem.Problems, v *view.View, conf *corosyncconf.Fil
 		checkWatchdogTimeout(ps, shortest, longest, conf, v.Release())
 	}
 	if undelayed != nil {
-		ps.Warn(problem.CodeSBDTimeout, "", howto.Say(fmt.Sprintf("Increase SBD_DELAY_START to at least %d on all nodes.", wholeSeconds(needed))),
+		ps.AddNote(problem.Harmless("this affects only the return of a node that has failed and was reset"),
+			problem.CodeSBDTimeout, "", howto.Say(fmt.Sprintf("Increase SBD_DELAY_START to at least %d on all nodes.", wholeSeconds(needed))),
 			"SBD_DELAY_START (%g s on %s) is too short for the corosync token timeout; a reset node may rejoin before fencing completes",
 			undelayed.SBDSettings.StartDelay.Seconds(), undelayed.Node)
 	}

@@ -83,15 +83,10 @@ func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
 			f.Units["sbd"], f.Pacemaker.Version = node.Unit{Loaded: true, Enabled: true}, "2.0.5"
 		}, "keep"},
 		{"dlm under pacemaker", runDLM, "keep"},
-		{"unmanaged", unmanage, "delnode"},
+		{"unmanaged", unmanage, ""},
 		{"unmanaged dlm", func(f *node.Facts) { runDLM(f); unmanage(f) }, "stop keep delnode"},
 		{"unmanaged beside sbd", func(f *node.Facts) { runSBD(f); unmanage(f) }, "stop keep delnode"},
-		{"stopped, with a resource left running", func(f *node.Facts) {
-			if unmanage(f); f.Node == "n3" {
-				f.Pacemaker, f.Fencing, f.Units["pacemaker"] = nil, node.FencingOff, node.Unit{Loaded: true}
-			}
-		}, "delnode"},
-		{"no crm_mon", func(f *node.Facts) { f.Pacemaker, f.Fencing = nil, node.FencingUnknown }, "keep delnode"},
+		{"no crm_mon", func(f *node.Facts) { f.Pacemaker, f.Fencing = nil, node.FencingUnknown }, "keep"},
 		{"blocked", block, "stop keep delnode"},
 	}
 	for _, tt := range tests {
@@ -104,6 +99,72 @@ func TestOnlyUnsafeStopsAreRefused(t *testing.T) {
 			if (err != nil) != strings.Contains(tt.refused, name) {
 				t.Errorf("%s, %s: got %v", tt.name, name, err)
 			}
+		}
+	}
+}
+
+func TestWorkThatCouldRunTwiceNeedsConsent(t *testing.T) {
+	n3 := []string{"n3"}
+	stop := func(v *view.View) (*node.Plan, error) { return dryrun.Stop(planner.ServiceSpec{Nodes: n3}, v) }
+	delnode := func(v *view.View) (*node.Plan, error) { return dryrun.Delete(planner.DeleteSpec{Nodes: n3}, v) }
+	disableSBD := func(f *node.Facts) { f.Units["sbd"], f.SBDDisk = node.Unit{Loaded: true, Active: "active"}, true }
+
+	for _, tt := range []struct {
+		name string
+		edit func(*node.Facts)
+		plan func(*view.View) (*node.Plan, error)
+		want []string
+	}{
+		{"a stopped node has left a resource running", func(f *node.Facts) {
+			if f.Pacemaker.Resources[0].Managed = false; f.Node == "n3" {
+				f.Pacemaker, f.Fencing, f.Units["pacemaker"] = nil, node.FencingOff, node.Unit{Loaded: true}
+			}
+		}, delnode, []string{"unmanaged:app"}},
+		{"crm_mon does not answer", func(f *node.Facts) { f.Pacemaker, f.Fencing = nil, node.FencingUnknown }, delnode, []string{"unmanaged:n3"}},
+		{"fencing relies on an sbd that is disabled", disableSBD, stop, []string{"fence:n3"}},
+		{"sbd is being removed", func(f *node.Facts) { disableSBD(f); f.NoWatchdogFencing = true }, stop, nil},
+	} {
+		p, err := tt.plan(withResources(t, tt.edit))
+		if err != nil {
+			t.Fatalf("%s: %v", tt.name, err)
+		}
+		twice := slices.DeleteFunc(p.Notes, func(note problem.Problem) bool { return note.Kind != problem.RunsTwice })
+		if got := twice.AcceptWords(); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestARollbackStartsNoPacemakerThatWouldFenceAnAbsentNode(t *testing.T) {
+	for _, isAbsent := range []bool{false, true} {
+		w := clustertest.WithPacemaker(t, 3, 3)
+		if isAbsent {
+			w.Machine("n3").Stop("pacemaker")
+			w.Machine("n3").Stop("corosync")
+			w.Settle()
+		}
+		v := w.View(t)
+		for _, n := range v.NodesIn(view.Member) {
+			n.Facts.Pacemaker, n.Facts.Fencing = threeWithApp(), node.FencingOn
+		}
+
+		p, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if starts := op.Means(op.StartsPacemaker, node.OpsOf(p.UndoActs())...); starts == isAbsent {
+			t.Errorf("n3 is absent: %t; the rollback starts Pacemaker: %t", isAbsent, starts)
+		}
+	}
+}
+
+func TestAFenceDeviceMayStayStoppedWhileItIsUnmanaged(t *testing.T) {
+	for _, isManaged := range []bool{false, true} {
+		v := withResources(t, func(f *node.Facts) { f.Pacemaker.Resources[1].Nodes, f.Pacemaker.Resources[1].Managed = nil, isManaged })
+		var ps problem.Problems
+		pacemaker.CheckRunsAsBefore(&ps, v, threeWithApp().Baseline())
+		if ps.HasCode(problem.CodeResource, "") != isManaged {
+			t.Errorf("managed: %t: %v", isManaged, ps)
 		}
 	}
 }

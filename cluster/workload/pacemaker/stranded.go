@@ -179,6 +179,20 @@ func (e *explanation) runsWhere(id string, is func(crm.Resource) bool) bool {
 	return slices.ContainsFunc(e.after.Resources, func(r crm.Resource) bool { return (r.ID == id || r.Parent == id) && is(r) })
 }
 
+// needsOf returns the family of a resource, and the families of all that it needs, directly or through others.
+func needsOf(s *crm.State, c crm.Constraints, id string) []string {
+	all := familyOf(s, id)
+	for i := 0; i < len(all); i++ { // the list grows
+		for _, r := range c.Needs {
+			if r.Resource == all[i] {
+				members := s.IDsWhere(func(member crm.Resource) bool { return member.Parent == r.Other })
+				all = lists.AppendNew(all, append(familyOf(s, r.Other), members...)...)
+			}
+		}
+	}
+	return all
+}
+
 // familyOf returns the ids of a resource, of its group, clone or bundle, and of the other members there.
 func familyOf(s *crm.State, id string) []string {
 	i := slices.IndexFunc(s.Resources, func(r crm.Resource) bool { return r.ID == id })

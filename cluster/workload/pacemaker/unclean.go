@@ -161,7 +161,8 @@ func WarnOfRivalFencing(ps *problem.Problems, v *view.View, n *view.Node) {
 	mayFence := func(o *view.Node) bool { return Runs(o.Facts) && o.Facts.Fencing != node.FencingOff }
 	for _, p := range view.QuoratePartitions(view.Partitions(v)) {
 		if !p.Has(n) && slices.ContainsFunc(p.Seen, mayFence) {
-			ps.Warn(problem.CodeFence, n.Name, howto.Step("To be safe, keep the node powered off until the network is repaired"),
+			ps.AddNote(problem.Harmless("the split brain has made the other side want that, and the stop adds nothing to it"),
+				problem.CodeFence, n.Name, howto.Step("To be safe, keep the node powered off until the network is repaired"),
 				"Pacemaker on %s may still fence this node, which could then boot into a split brain again", text.PlusList(v.NamesIn(p)))
 		}
 	}

@@ -78,7 +78,8 @@ func TestNodeTwoNodesBesideDisklessSBD(t *testing.T) {
 	s.On("n1", "corosync-cfgtool -R")
 	s.Await("two_node is on", func() bool { return slices.Contains(s.MembersOf("n1").Flags, "2Node") })
 	says(cli.ExitBad, "quorum.auto_tie_breaker", "doctor")
-	s.Must(cli.ExitOK, "conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart", "--yes")
+	s.Must(cli.ExitOK, "conf", "set", "quorum.two_node", "0", "quorum.auto_tie_breaker", "1", "--restart", "--yes",
+		"--accept", "fence") // the restart may start sbd
 	if !hasTieBreaker() || doctorObjects() {
 		t.Errorf("after a start: flags %v, doctor %v", s.MembersOf("n1").Flags, s.Causes())
 	}

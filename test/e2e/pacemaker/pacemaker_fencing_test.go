@@ -75,7 +75,7 @@ func TestNodePacemakerWithFencing(t *testing.T) {
 	run("verdict: nodes that start in standby", restartsNodesThatStartInStandby)
 	run("an unmanaged resource is named", func(s *site.Site) {
 		s.On("n1", "crm_resource -r app --meta -p is-managed -v false")
-		s.Mentions(s.Must(cli.ExitOK, "stop", "n3", "--dry-run"), "will not stop or move app")
+		s.Mentions(s.Must(cli.ExitFailed, "stop", "n3"), "--accept unmanaged:app")
 		s.Mentions(s.Must(cli.ExitFailed, "delnode", "n3"), "app would keep running on this node")
 		s.On("n1", "crm_resource -r app --meta -d is-managed")
 	})

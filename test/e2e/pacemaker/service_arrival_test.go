@@ -142,16 +142,15 @@ func TestNodeAServiceFailsOnANodeThatReturns(t *testing.T) {
 	preferN3(s)
 	awaitServices(s)
 	s.On("n3", failsFatallyOnN3)
-	const acceptApp = "--accept=not-known:app" // the agent now differs between the nodes
 
-	survivesArrival(s, cli.ExitPartial, "reboot", "n3", acceptApp)
+	survivesArrival(s, cli.ExitPartial, "reboot", "n3")
 	s.Must(cli.ExitOK, "op", "undo", "--yes")
 
-	s.Must(cli.ExitOK, "drain", "n3", "--yes", acceptApp)
+	s.Must(cli.ExitOK, "drain", "n3", "--yes")
 	cleanUp(s)
 	survivesArrival(s, cli.ExitFailed, "undrain", "n3")
 
-	s.Must(cli.ExitOK, "stop", "n3", "--yes", acceptApp)
+	s.Must(cli.ExitOK, "stop", "n3", "--yes")
 	cleanUp(s)
 	survivesArrival(s, cli.ExitFailed, "start", "n3")
 }

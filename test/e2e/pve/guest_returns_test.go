@@ -24,7 +24,7 @@ func TestNodePVEVMsDoNotReturnToALesserProcessor(t *testing.T) {
 	s.On("n2", "sed 's/ sse4_2 / /' /proc/cpuinfo >/run/cpuinfo && mount --bind /run/cpuinfo /proc/cpuinfo")
 	s.Mentions(s.run(cli.ExitFailed, "undrain", "n2"), "HA may migrate vm:101 to this node", "does not support sse4_2")
 	s.On("n1", "ha-manager rules add node-affinity away --resources vm:101 --nodes n1,n3")
-	s.Mentions(s.run(cli.ExitOK, "undrain", "n2"),
+	s.Mentions(s.run(cli.ExitBad, "undrain", "n2"),
 		"vm:100 will stay on this node: the guest uses CPU type max, but the CPU of n2 does not support sse4_2")
 	s.hasVMs(map[int]string{100: "n3 running", 101: "n1 running"})
 

@@ -183,11 +183,11 @@ func (c *comparison) checkBinding(a netip.Addr) {
 	switch {
 	case provider == nil && c.here.addresses[a] != "":
 		if names(func(b netip.Addr) bool { return b == a }) && !names(func(b netip.Addr) bool { return c.there.addresses[b] != "" }) {
-			c.add(mayFail, howto.Step("Configure the service to listen on a floating IP address or on all addresses"),
+			c.add(mayNotStart, howto.Step("Configure the service to listen on a floating IP address or on all addresses"),
 				"the service listens on %s, which belongs to %s", a, c.here.name)
 		}
 	case c.here.bindsNonlocal && !c.there.bindsNonlocal && !slices.Contains(c.earlier, provider):
-		c.add(mayFail, howto.Step(fmt.Sprintf("Enable net.ipv4.ip_nonlocal_bind on %s to match %s", c.there.name, c.here.name)),
+		c.add(mayNotStart, howto.Step(fmt.Sprintf("Enable net.ipv4.ip_nonlocal_bind on %s to match %s", c.there.name, c.here.name)),
 			"the service may be unable to listen on %s because ip_nonlocal_bind is disabled", a)
 	}
 }

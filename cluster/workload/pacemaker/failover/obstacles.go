@@ -28,7 +28,9 @@ type effect int
 const (
 	unchecked   effect = iota // a tool has failed
 	differs                   // the node has another configuration, perhaps on purpose
-	mayFail                   // the node lacks something that the resource may not need
+	mayNotStart               // the node lacks something that the resource may not need, and a start that needs it fails
+	mayHang                   // a file server does not answer, so the stop after a failed start may hang too
+	mayFail                   // the resource may start, and still fail its clients or use the wrong data
 	fails                     // the agent decides what follows: it may stop the resource everywhere, or get the node fenced
 	failsAtOnce               // the start fails and the stop works, so Pacemaker can try another node
 )
@@ -96,8 +98,16 @@ func (c *comparison) effectOf(n need) effect {
 		return failsAtOnce
 	case n.weight == required || n.weight == named:
 		return fails
+	case c.isNeededToServe(n):
+		return mayFail
 	}
-	return mayFail
+	return mayNotStart
+}
+
+// isNeededToServe reports whether a resource may start without a need, and miss it only when a client asks.
+// That includes the zero need, which stands for a mount or a route.
+func (c *comparison) isNeededToServe(n need) bool {
+	return n.name == "" || n.kind == anInterface || n.kind == aPath && c.here.files[c.counterpart(n).name].kind == "d"
 }
 
 func (c *comparison) command(words ...string) howto.Command {
@@ -239,13 +249,13 @@ func (c *comparison) checkAgent() {
 	case here.isLate || there.isLate:
 		c.add(unchecked, howto.Say(howToRetry), "the meta-data action of %s timed out", file)
 	case there.err != nil && here.err == nil && len(c.found) == 0:
-		c.add(mayFail, howto.Step("Install the resource agent's dependencies on "+c.there.name), "the meta-data action of %s failed", file)
+		c.add(mayNotStart, howto.Step("Install the resource agent's dependencies on "+c.there.name), "the meta-data action of %s failed", file)
 	}
 	if !c.layout.HasFailedProbe(c.r.ID, c.there.name) || c.r.Class == "systemd" || c.follows(mountAgents) || c.follows(storageAgents) {
 		return
 	}
 	if len(c.found) == 0 {
-		c.add(mayFail, howto.Say(howToInstallNeeds(c.r.ID, c.there.name)), "%s", failedProbe)
+		c.add(mayNotStart, howto.Say(howToInstallNeeds(c.r.ID, c.there.name)), "%s", failedProbe)
 	}
 	for i := range c.found {
 		c.found[i].followUp = c.howToProbe(c.r.ID, c.there.name)

@@ -77,7 +77,7 @@ func (c *comparison) checkPath(n need) {
 	here, there := c.here.files[ownName], c.there.files[n.name]
 	switch {
 	case c.there.hangsOn(n.name) || c.here.hangsOn(ownName):
-		c.add(unchecked, howto.Step("Fix the mount and try again"), "the file server for %s is not responding", n.name)
+		c.add(mayHang, howto.Step("Fix the mount and try again"), "the file server for %s is not responding", n.name)
 	case n.weight == created:
 	case n.weight == forbidden:
 		if there.exists() {
@@ -89,7 +89,7 @@ func (c *comparison) checkPath(n need) {
 	case c.here.automountOf(ownName) != "" && (!there.exists() || there.isEmpty):
 		c.addMissing(need{}, "automount "+c.here.automountOf(ownName))
 	case here.spaced != "" && here.spacedSum != there.spacedSum && ownName == n.name:
-		c.add(mayFail, howto.Step(fmt.Sprintf("Compare %q on %s and %s", here.spaced, c.here.name, c.there.name)),
+		c.add(mayNotStart, howto.Step(fmt.Sprintf("Compare %q on %s and %s", here.spaced, c.here.name, c.there.name)),
 			"path %q is missing, or its contents differ between the nodes", here.spaced)
 	case !there.exists():
 		c.checkMissingPath(n, here)
@@ -114,7 +114,7 @@ func (c *comparison) checkMissingPath(n need, here file) {
 		return
 	}
 	if found := libvirtState.FindStringSubmatch(n.name); found != nil {
-		c.add(mayFail, howto.Step(fmt.Sprintf("Start %s on %s and enable autostart for it", found[2], c.there.name)),
+		c.add(mayNotStart, howto.Step(fmt.Sprintf("Start %s on %s and enable autostart for it", found[2], c.there.name)),
 			"libvirt %s %s is not active", found[1], found[2])
 		return
 	}
@@ -185,7 +185,7 @@ func (c *comparison) checkContent(n need, here, there file) {
 	}
 	for _, name := range there.missingLibraries {
 		if !slices.Contains(here.missingLibraries, name) {
-			c.addMissing(need{}, "library "+name+" (required by "+n.name+")")
+			c.addMissing(need{name: name}, "library "+name+" (required by "+n.name+")")
 		}
 	}
 	for _, name := range here.includes {

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 var resourceClasses = risk.Settings{
@@ -225,8 +227,11 @@ func (j *judge) judgePromotions() {
 			}
 		}
 		if slices.Contains(trustingAgents, r.Type) && j.isDetached(r, m.To[0]) {
-			j.addUnknown(problem.CodeNotKnown, r.ID, "Fix replication, and make sure that the clone has notify=true.",
-				"%s may be missing data on %s: the standby does not appear to be connected to the primary", r.ID, m.To[0])
+			j.add(r.ID, risk.Risk{
+				Code: problem.CodeNotKnown, Kind: problem.LostData, IsUnknown: true,
+				Remedy:  howto.Say("Fix replication, and make sure that the clone has notify=true."),
+				Message: fmt.Sprintf("%s may be missing data on %s: the standby does not appear to be connected to the primary", r.ID, m.To[0]),
+			})
 		}
 	}
 }

@@ -159,17 +159,21 @@ const mostObstacles = 3
 func describe(id, node string, found []obstacle) risk.Risk {
 	var reasons []string
 	var remedies []howto.Remedy
+	least := min(found[0].effect, fails)
+	if least == mayFail {
+		least = mayNotStart
+	}
 	for _, o := range found[:min(len(found), mostObstacles)] {
-		if o.effect >= min(found[0].effect, fails) {
+		if o.effect >= least {
 			reasons, remedies = append(reasons, o.reason), append(remedies, o.remedy)
 		}
 	}
 	r := risk.Risk{Code: problem.CodeCannotFailOver, Node: node, Remedy: howto.Join(append(remedies, found[0].followUp)...)}
 	var format string
 	switch found[0].effect {
-	case unchecked, differs:
+	case unchecked, differs, mayHang:
 		r.Code, r.IsUnknown, format = problem.CodeNotKnown, true, "cannot tell whether %s can start on %s: %s"
-	case mayFail:
+	case mayNotStart, mayFail:
 		r.IsUnknown, format = true, "%s may not work on %s: %s"
 	default:
 		r.IsFault, format = true, "%s cannot start on %s: %s"
@@ -235,26 +239,34 @@ func (j *judge) judgeFailedStart(r *resource, node string, lost []string) {
 func (j *judge) judgeStart(r *resource, node string) {
 	found := j.obstacles[placed{r.ID, node}]
 	if j.machines[node] == nil && j.layout.HasFailedProbe(r.ID, node) { // nothing else is known of a remote node
-		found = []obstacle{{mayFail, failedProbe, howto.Say(howToInstallNeeds(r.ID, node)), j.howToProbe(r.ID, node)}}
+		found = []obstacle{{mayNotStart, failedProbe, howto.Say(howToInstallNeeds(r.ID, node)), j.howToProbe(r.ID, node)}}
 	} else if j.machines[node] == nil && !r.IsCloned {
 		found = []obstacle{{
 			effect: unchecked, reason: "clusterctl does not log in to remote nodes",
 			remedy: howto.Step("Test the failover by moving " + r.ID + " to " + node),
 		}}
 	}
+	canGoBack := j.layout.TriesNextNode(r.Primitive) // otherwise a failed start may block the resource, or fence the node
 	if len(found) > 0 {
-		j.add(r.ID, describe(r.ID, node, found))
+		risk := describe(r.ID, node, found)
+		risk.ShowsAtStart = canGoBack && found[0].effect <= mayNotStart
+		j.add(r.ID, risk)
 	}
 	for _, risk := range resourceClasses.Unread(r.ID, r.Class) {
+		risk.ShowsAtStart = canGoBack
 		j.add(r.ID, risk)
 	}
 	for _, own := range j.ports[r.ID] {
 		for _, other := range j.resources {
 			meets := other != r && slices.Contains(j.is[other.ID], node) && !slices.Contains(other.nodes, r.nodes[0])
 			if meets && slices.ContainsFunc(j.ports[other.ID], own.clashesWith) {
-				j.addUnknown(problem.CodeCannotFailOver, r.ID,
-					"Give the two resources different ports or addresses, or add a constraint to keep them on separate nodes.",
-					"%s may not work on %s: %s also uses %s port %s", r.ID, node, other.ID, own.protocol, own.port)
+				j.add(r.ID, risk.Risk{
+					Code: problem.CodeCannotFailOver, IsUnknown: true,
+					Remedy:  howto.Say("Give the two resources different ports or addresses, or add a constraint to keep them on separate nodes."),
+					Message: fmt.Sprintf("%s may not work on %s: %s also uses %s port %s", r.ID, node, other.ID, own.protocol, own.port),
+
+					ShowsAtStart: canGoBack && own.protocol == "tcp", // servers can share a UDP port
+				})
 			}
 		}
 	}

@@ -249,6 +249,39 @@ func TestAYesNamesAConfigurationThatWasNotTested(t *testing.T) {
 	}
 }
 
+func TestOnlyADoubtThatTheStartSettlesMayBeTried(t *testing.T) {
+	apache := primitive("web", "server", "config=/srv/web/a.conf")
+	config := paths("file /srv/web/a.conf f 644", "mention /srv/web/a.conf /etc/a")
+	differing := func(resources string) scene {
+		return scene{resources: resources, all: config, n1: paths("sums /srv/web/a.conf 1~2"), n2: paths("sums /srv/web/a.conf 3~4")}
+	}
+	besideFullDisk := differing(apache)
+	besideFullDisk.n2["disks"] = "/ 0 9 9"
+
+	for name, c := range map[string]struct {
+		scene
+		want bool
+	}{
+		"a file differs":            {differing(apache), true},
+		"a tool times out":          {scene{resources: apache, n2: records{"listeners": "!"}}, true},
+		"a named file is missing":   {scene{resources: apache, all: config, n1: paths("file /etc/a f 644")}, true},
+		"an unknown class":          {scene{resources: primitive("web", "upstart:web")}, true},
+		"a remote node":             {scene{resources: apache, after: places{"web": "r1"}}, true},
+		"a directory is missing":    {scene{resources: apache, all: config, n1: paths("file /etc/a d 755")}, false},
+		"the start is sure to fail": {scene{resources: apache, n1: config}, false},
+		"a file server hangs":       {scene{resources: apache, n2: records{"mounts": "/srv nfs 192.0.2.99", "hangs:/srv": ""}}, false},
+		"the disk is full as well":  {besideFullDisk, false},
+		"a failed start fences": {
+			differing(strings.Replace(apache, "</primitive", `<operations><op name="start" on-fail="fence"/></operations></primitive`, 1)), false,
+		},
+	} {
+		site, change := c.read(t.Context())
+		if risks, _ := site.Risks(change); len(risks) != 1 || risks[0].ShowsAtStart != c.want {
+			t.Errorf("%s: got %+v", name, risks)
+		}
+	}
+}
+
 func TestFragile(t *testing.T) {
 	web := primitive("web", "systemd:web")
 	for want, s := range map[string]scene{

@@ -360,7 +360,11 @@ func TestWhatTheConfigurationSettles(t *testing.T) {
 		{name: "a host list", cib: bmc("3"), lists: true},
 		{name: "a host map", cib: pdu("a"), lists: true},
 		{name: "a plugin's host", cib: device("a", "external/ipmi", "hostname=n3"), lists: true},
-		{name: "no list", cib: device("a", "fence_virsh")},
+		{name: "no list, and the fencer has no device for it", cib: device("a", "fence_virsh"), edit: answers("able", 0, "No fence devices found")},
+		{name: "no list, and the fencer finds it", cib: device("a", "fence_virsh"), edit: answers("able", 0, "a\n1 fence device found"), lists: true},
+		{name: "no list, and the fencer does not answer", cib: device("a", "fence_virsh"), edit: answers("able", 124, "")},
+		{name: "the BMC of another node, without a list", cib: device("a", "fence_ipmilan"), edit: answers("able", 0, "a")},
+		{name: "sbd's disk has no slot for it yet", cib: device("a", "fence_sbd"), edit: answers("able", 0, ""), lists: true},
 		{name: "only kdump", cib: device("a", "fence_kdump", "pcmk_host_list=n3")},
 		{name: "a disabled device", cib: bmc("3"), edit: func(s *site) { s.state.Resources = []crm.Resource{{ID: "bmc3", Disabled: true}} }},
 		{name: "no CIB", cib: pdu("a", "pcmk_delay_max=15"), edit: answers("configuration", 124, "")},
@@ -378,7 +382,7 @@ func TestWhatTheConfigurationSettles(t *testing.T) {
 		}
 
 		devices := fencing.ReadDevices(t.Context(), fencing.Cluster{Contact: "n1", Members: s.facts, Run: s.run})
-		if lists, staggers := devices.Lists("n3"), devices.Staggers("n1", "n2"); lists != tt.lists || staggers != tt.staggers {
+		if lists, staggers := devices.Covers(t.Context(), "n3"), devices.Staggers("n1", "n2"); lists != tt.lists || staggers != tt.staggers {
 			t.Errorf("%s: lists: %v, staggers: %v", tt.name, lists, staggers)
 		}
 	}

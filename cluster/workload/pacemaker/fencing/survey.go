@@ -155,11 +155,7 @@ func (s *Survey) complete(d *device) {
 			d.metadata = parseMetadata(text)
 		}
 		registered, err := s.answers[member]["registered"].Text()
-		namesDevice := func(line string) bool {
-			id, _, _ := strings.Cut(strings.TrimSpace(line), ":") // an instance of a clone has a number
-			return id == d.ID
-		}
-		if err != nil || slices.ContainsFunc(strings.Split(registered, "\n"), namesDevice) { // checkUser reports the error
+		if err != nil || d.isIn(registered) { // checkUser reports the error
 			d.users = append(d.users, member)
 		}
 	}
@@ -167,6 +163,14 @@ func (s *Survey) complete(d *device) {
 	if d.kind == other && (d.takes("port_as_ip") || isLoneDRAC) {
 		d.kind = bmc
 	}
+}
+
+// isIn reports whether the device is in a list that stonith_admin has printed.
+func (d *device) isIn(list string) bool {
+	return slices.ContainsFunc(strings.Split(list, "\n"), func(line string) bool {
+		id, _, _ := strings.Cut(strings.TrimSpace(line), ":") // an instance of a clone has a number
+		return id == d.ID
+	})
 }
 
 // device returns nil if the CIB has none with this id.
