@@ -94,7 +94,8 @@ func (b AddressBook) keepJumpHosts(v *view.View, name string, left, names []stri
 		if len(behind) > 0 {
 			remedy := howto.Join(howto.Step("Before you power off this node, update HostName and ProxyJump in "+b.Contacts.Path(name)),
 				howto.Or("Alternatively, use -H to connect to a member"))
-			ps.Warn("", gone.Name, remedy,
+			ps.AddNote(problem.Harmless("the jump host still works, and -H needs none of the saved settings"),
+				"", gone.Name, remedy,
 				"the node has left the cluster, but -c %s still uses it as the jump host for %s", name, problem.AndList(behind))
 		}
 	}
@@ -118,7 +119,8 @@ func (b AddressBook) NoteMoves(ctx context.Context, p *node.Plan) problem.Proble
 	rememberKeys := func(c *connect.Connector, n node.PlanNode, e ssh.Endpoint) ssh.Endpoint {
 		e, err := c.Dialer.RememberMove(e, n.MovesTo)
 		if err != nil {
-			ps.Warn(problem.CodeHostKey, n.Name, howto.Step("Accept the node's host key when you connect to its new address"), "%v", err)
+			ps.AddNote(problem.Harmless("the next login asks about the key, and trusts nothing unverified"),
+				problem.CodeHostKey, n.Name, howto.Step("Accept the node's host key when you connect to its new address"), "%v", err)
 		}
 		return e
 	}
@@ -237,7 +239,10 @@ func notRemembered(err error) problem.Problems {
 	if err == nil {
 		return nil
 	}
-	return problem.Problems{problem.New(problem.Warning, "", "", howto.Step("Use -H instead of -c"), "%v", err)}
+	var ps problem.Problems
+	ps.AddNote(problem.Harmless("the file is a shortcut on this machine, and -H works without it"),
+		"", "", howto.Step("Use -H instead of -c"), "%v", err)
+	return ps
 }
 
 // readKnown reads the facts of the nodes in k, and returns k with them.

@@ -17,6 +17,7 @@ import (
 	"clusterctl/cluster/operation/progress"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // Client carries out whole tasks, each with one call. The seeds of a call are any nodes of the
@@ -208,6 +209,11 @@ func asWarnings(err error) problem.Problems {
 		ps[i].Severity = problem.Warning
 	}
 	return ps
+}
+
+// asNotes returns the problems in err as notes.
+func asNotes(err error, reason problem.Reason) problem.Problems {
+	return lists.Map(problem.ProblemsOf(err), func(p problem.Problem) problem.Problem { return p.AsNote(reason) })
 }
 
 // hasCode reports whether err has a problem with this code.

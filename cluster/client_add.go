@@ -202,7 +202,7 @@ func (r *addRun) extendInvitations(ctx context.Context) error {
 	added := machine.NodeNames(r.spec.Nodes)
 	expectsOthers := r.client.LockTimeout > 0
 	err := invite.Extend(ctx, r.task.View, added, r.nodes, r.invitation, expectsOthers)
-	for _, p := range asWarnings(err) {
+	for _, p := range asNotes(err, problem.Harmless("the nodes are added, and the invitations still work on the earlier members")) {
 		r.client.warn(p)
 	}
 	return nil

@@ -271,7 +271,9 @@ func TestRestoreOfProxmoxVEStartsNoGuestAndLocksOldNodesOut(t *testing.T) {
 		m.Virtualize()
 		m.SetShared("priv/authorized_keys", "ssh-rsa AAAAnew root@"+m.Name()+"\nssh-ed25519 AAAAadmin laptop\n")
 	}
-	task, err := restore(t, scriptedClient(w, nil), backupOf(t, parkedN4, map[string]string{
+	c := scriptedClient(w, nil)
+	c.Accept = []string{"two-node"} // HA is in use
+	task, err := restore(t, c, backupOf(t, parkedN4, map[string]string{
 		"pve/priv/authorized_keys":          "a root@n4\nssh-rsa AAAAold root@n3\nssh-rsa AAAArenamed root@pve\nssh-ed25519 AAAAadmin laptop\n",
 		"nodes/n1/root/.ssh/id_rsa.pub":     "ssh-rsa AAAArenamed root@pve\n",
 		"pve/nodes/n2/lxc/200.conf":         "lock: backup\nonboot: 1\n\n[snapshot]\nonboot: 1\n",

@@ -41,9 +41,9 @@ func UnusedConsent(words []string, plans ...*node.Plan) problem.Problems {
 
 // MissingConsent returns the warning that says how to accept some harms.
 func MissingConsent(harms problem.Problems) problem.Problem {
-	words := harms.AcceptWords()
-	remedy := howto.Step("To continue anyway, add " + risk.AcceptFlag(words) + " to the command")
-	return problem.New(problem.Warning, problem.CodeNeedsAccept, "", remedy, "this change has risks that have not been accepted")
+	remedy := howto.Step("To continue anyway, add " + risk.AcceptFlag(harms.AcceptWords()) + " to the command")
+	return problem.New(problem.Warning, problem.CodeNeedsAccept, "", remedy, "this change has risks that have not been accepted").
+		AsNote(problem.Harmless("it only says how to accept the harms that are listed with it"))
 }
 
 // declaredOff returns the words for the harms that arise only if nodes are still running. An admin who has

@@ -42,6 +42,7 @@ func (c *Client) Separate(ctx context.Context, seeds []node.PlanNode, s planner.
 
 // remove runs a plan by which nodes leave, and describes its outcome.
 func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, request removeRun) (*Removal, error) {
+	request.spec.MayRiskQuorum = true
 	request.spec.NewKey = local.KeyOrNew(request.spec.NewKey)
 	if request.spec.KeepKey {
 		request.spec.NewKey = nil
@@ -127,7 +128,7 @@ func failedKeyChange(ctx context.Context, t *Task, err error) problem.Problems {
 		return nil
 	}
 
-	ps := asWarnings(undone.Cause)
+	ps := asNotes(undone.Cause, problem.Harmless("the step was rolled back, and the next problem names what is left"))
 	ps.AddUndone(problem.CodeKeyOwed, "", howto.Step("Fix the error, then rotate the key", howto.Tool("key", "rotate")),
 		"a step failed and was rolled back, so the authkey was not rotated even though %s", undone.CommitPoint)
 	return ps

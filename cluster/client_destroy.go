@@ -40,12 +40,15 @@ func (b AddressBook) NoteDestroyed(ctx context.Context, p *node.Plan) problem.Pr
 		return nil
 	}
 
+	if b.otherCluster(ctx, name, p.Nodes, nil) != "" {
+		return nil
+	}
+
 	var ps problem.Problems
 	path := b.Contacts.Path(name)
-	if why := b.otherCluster(ctx, name, p.Nodes, nil); why != "" {
-		ps.Warn("", "", howto.None, "the file %s was kept because it describes another cluster named %s (%s)", path, name, why)
-	} else if err := os.Rename(path, path+".bak"); err != nil && !os.IsNotExist(err) {
-		ps.Warn("", "", howto.Step("Remove the file manually"), "cannot remove the saved connection settings for cluster %s: %v", name, err)
+	if err := os.Rename(path, path+".bak"); err != nil && !os.IsNotExist(err) {
+		ps.AddNote(problem.Harmless("the file has only addresses, and no secret"),
+			"", "", howto.Step("Remove the file manually"), "cannot remove the saved connection settings for cluster %s: %v", name, err)
 	}
 	return ps
 }

@@ -9,6 +9,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve/guest"
+	"clusterctl/internal/lists"
 )
 
 // Park takes nodes out of service for long: they are drained, lose their votes, and corosync does not start there any more.
@@ -19,7 +20,20 @@ func (c *Client) Park(ctx context.Context, seeds []node.PlanNode, s planner.Park
 		if err != nil {
 			return nil, err
 		}
-		return planner.Park(s, v, guests)
+		p, err := planner.Park(s, v, guests)
+		if err == nil && s.PowerOff {
+			c.excuseOffNodes(ctx, v, p, v.ParkedNodes(s.Nodes), nodes)
+		}
+		return p, err
+	})
+}
+
+// excuseOffNodes drops the warning that a parked node is not powered off, for the nodes that do not answer any more.
+func (c *Client) excuseOffNodes(ctx context.Context, v *view.View, p *node.Plan, parked []*view.Node, nodes map[string]node.Node) {
+	c.readParked(ctx, v, parked, nodes)
+	off := lists.Filter(parked, func(n *view.Node) bool { return v.StateOf(n) == view.Unreachable })
+	p.Notes = slices.DeleteFunc(p.Notes, func(note problem.Problem) bool {
+		return note.Code == problem.CodeParked && view.IsAmong(off, note.Node)
 	})
 }
 

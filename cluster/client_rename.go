@@ -53,7 +53,8 @@ func (b AddressBook) NoteRenamed(ctx context.Context, p *node.Plan) problem.Prob
 	var ps problem.Problems
 	old := ends[at].HostName
 	if node.SameLabel(old, from) && !node.SameLabel(old, to) {
-		ps.Warn("", "", howto.Say("When the old name stops resolving on this machine, update HostName in "+b.Contacts.Path(p.Cluster)+"."),
+		ps.AddNote(problem.Harmless("the old name still leads to the node, and its host key is verified"),
+			"", "", howto.Say("When the old name stops resolving on this machine, update HostName in "+b.Contacts.Path(p.Cluster)+"."),
 			"-c %s still connects to %s by its old name %s", p.Cluster, to, old)
 	}
 	return append(ps, notRemembered(b.Contacts.Write(p.Cluster, names, ends))...)

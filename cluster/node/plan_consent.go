@@ -1,14 +1,20 @@
 package node
 
 import (
+	"slices"
+
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/lists"
 )
 
-// Accept records the admin's consent to those harms of the plan that the words of --accept cover.
+// Accept records the admin's consent to those harms of the plan that the words of --accept cover, or the --force of its stops.
 // It records each subject by name, so that a harm which appears later is not covered.
 func (p *Plan) Accept(words ...string) {
+	for _, s := range p.Stops {
+		words = slices.Concat(words, s.ForcedWords())
+	}
+
 	accepted := risk.NewAccepted(words...)
 	for _, note := range p.Notes {
 		covered := lists.Without(note.Harm.Words(), accepted.Missing(note.Harm))

@@ -68,3 +68,6 @@ func (ps Problems) AcceptWords() []string {
 	}
 	return lists.SortedSet(words)
 }
+
+// JoinedHarm returns one harm that has the words of all harms among the problems.
+func (ps Problems) JoinedHarm() Harm { return Harm(strings.Join(ps.AcceptWords(), ",")) }

@@ -139,9 +139,7 @@ func (o *applyOptions) applyOver(ctx context.Context, conn *connect.Connector, s
 				shown, unseen = append(shown, w), append(unseen, w)
 			}
 		}
-		for _, w := range o.ui.withoutRepeats(unseen) {
-			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
-		}
+		o.ui.printWarnings(p, unseen)
 	}
 	client := o.runner.client(conn, p, nil)
 	client.Reached = func(name, address string) {

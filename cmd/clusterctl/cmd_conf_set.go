@@ -450,8 +450,7 @@ func newFindings(name string, lines bool, old, new *corosyncconf.File, t corosyn
 		}
 		p := problem.Problem{Severity: problem.Error, Code: problem.CodeConfErrors, Message: at + ": " + f.Message, Remedy: howto.Say(f.Remedy)}
 		if force || f.Severity == corosyncconf.Warning {
-			p.Severity = problem.Warning
-			warnings = append(warnings, p)
+			warnings = append(warnings, p.AsNote(problem.Harmless("it is about a text; a change of nodes is checked by its plan")))
 		} else {
 			problems = append(problems, p)
 		}

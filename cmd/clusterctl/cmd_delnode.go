@@ -10,24 +10,19 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/cli"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 	"clusterctl/internal/text"
 )
 
 // forceRemovalHelp explains the --force of delnode and separate.
-const forceRemovalHelp = `--force removes a node even if:
-  - the cluster has no quorum, or the remaining nodes would lose it
-  - no other node can take over a promoted resource, so data may be lost
-  - an unmanaged resource may keep running on the node and end up running twice
-  - two nodes with diskless sbd would remain, so that the watchdog would reset
-    the survivor when either node fails
-  - a corosync.conf edit that has not been loaded yet could split the cluster
-  - the node runs Ceph daemons (Proxmox VE only)
-
-Even --force does not allow a loss of quorum that could get nodes fenced.`
+func forceRemovalHelp() string {
+	return forceHelpFor(risk.Leave) + "\n\nA loss of quorum that could get nodes fenced cannot be accepted."
+}
 
 type delnodeOptions struct {
 	ui     *console
@@ -47,9 +42,8 @@ func delnodeCmd(sh *shared) *cobra.Command {
 address. The nodes lose their votes, corosync is stopped and disabled on them,
 and their corosync.conf and authkey are renamed to .bak.
 
-The removal is refused if the remaining nodes would lose quorum. It is also
-refused if two nodes with diskless sbd would remain, because the watchdog would
-reset the survivor when either node fails.
+The removal needs your consent if the remaining nodes would lose quorum, or if
+a watchdog would reset the survivor of their next failure.
 
 The authkey is then rotated on the remaining nodes, so that the old key can no
 longer be used. If that is not possible, the nodes are removed anyway and the
@@ -72,7 +66,7 @@ delete this data, even for a node that was removed earlier.
 Guest configurations are never deleted. A reachable node that still has guests
 is removed only if you accept that, as in --accept guests:vm:100.
 
-` + forceRemovalHelp,
+` + forceRemovalHelp(),
 		Example: `  # remove two running nodes
   clusterctl delnode n4 n5
   # remove a node that has failed permanently
@@ -130,42 +124,30 @@ func (o *delnodeOptions) run(c *cobra.Command, args []string) error {
 // addRemovalFlags adds the flags that delnode and separate share.
 func addRemovalFlags(c *cobra.Command, force, purge, keepKey *bool) {
 	f := c.Flags()
-	f.BoolVar(force, "force", false, "override the safety checks listed above, including the check for quorum")
+	f.BoolVar(force, "force", false, "accept the risks listed above, and no others")
 	f.BoolVar(purge, "purge", false, "delete the node's leftover data from /etc/pve, except guests (Proxmox VE only)")
 	f.BoolVar(keepKey, "keep-key", false, "do not rotate the authkey on the remaining nodes")
 }
 
 // delnodeQuestion returns what is asked before nodes are removed, or "".
 func delnodeQuestion(s planner.DeleteSpec, t *cluster.Task) string {
-	if !s.Force && !s.Offline {
+	names, from := strings.Join(t.View.Named(s.Nodes), ", "), theCluster(t.Plan.Cluster)
+	switch {
+	case s.Offline:
+		return fmt.Sprintf("Remove %s from %s without stopping %s%s?", names, from, pronounFor(len(s.Nodes)), despiteHarms(t.Plan))
+	case s.Force:
+		return fmt.Sprintf("Remove %s from %s%s?", names, from, despiteHarms(t.Plan))
+	}
+	return ""
+}
+
+// despiteHarms continues a question with the harms that the flags have accepted, if there are any.
+func despiteHarms(p *node.Plan) string {
+	accepted := lists.Filter(lists.Without(p.Notes, p.Harms()), func(note problem.Problem) bool { return note.Harm != "" })
+	if len(accepted) == 0 {
 		return ""
 	}
-
-	names, from, pronoun := strings.Join(t.View.Named(s.Nodes), ", "), theCluster(t.Plan.Cluster), pronounFor(len(s.Nodes))
-	switch {
-	case s.Force && s.Offline:
-		return fmt.Sprintf("Remove %s from %s without stopping %s, %s?", names, from, pronoun, forcedRisks(t.View))
-	case s.Force:
-		return fmt.Sprintf("Remove %s from %s, %s?", names, from, forcedRisks(t.View))
-	}
-	return fmt.Sprintf("Remove %s from %s without stopping %s?", names, from, pronoun)
-}
-
-// forcedRisks says in a question what a removal with --force accepts.
-func forcedRisks(v *view.View) string {
-	if runsPacemaker(v) {
-		return "even if the remaining nodes lose quorum or an unmanaged resource runs twice"
-	}
-	return "even if this leaves the remaining nodes without quorum"
-}
-
-func runsPacemaker(v *view.View) bool {
-	for _, n := range v.Nodes {
-		if n.Facts != nil && n.Facts.Pacemaker != nil {
-			return true
-		}
-	}
-	return false
+	return ", despite the accepted risks (" + cli.Clean(describeHarms(accepted)) + ")"
 }
 
 // removeNodes makes a call by which nodes leave, forgets how they are reached, and prints the warnings.
@@ -211,7 +193,7 @@ the node.
 
 This command asks for confirmation. Use --yes in scripts.
 
-` + forceRemovalHelp,
+` + forceRemovalHelp(),
 		Example: `  # turn n3 into a standalone machine
   clusterctl separate n3
   # preview the steps without making changes
@@ -232,12 +214,8 @@ func (o *separateOptions) run(c *cobra.Command, args []string) error {
 	o.spec.Nodes = args
 
 	r, err := removeNodes(c.Context(), o.runner, (*cluster.Client).Separate, o.spec, func(t *cluster.Task) string {
-		risk := ""
-		if o.spec.Force {
-			risk = ", " + forcedRisks(t.View)
-		}
 		return fmt.Sprintf("Stop corosync on %s, remove the node from %s, and rename the node's cluster files to .bak%s?",
-			t.View.Named(o.spec.Nodes)[0], theCluster(t.Plan.Cluster), risk)
+			t.View.Named(o.spec.Nodes)[0], theCluster(t.Plan.Cluster), despiteHarms(t.Plan))
 	})
 	if err != nil || !hasChanged(r.Task) {
 		return err

@@ -6,18 +6,17 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
-func TestAForcedDelnodeAsksAboutResourcesOnlyWithPacemaker(t *testing.T) {
-	for _, state := range []*crm.State{nil, {}} {
-		nodes := []view.Node{{}, {Facts: &node.Facts{Pacemaker: state}}}
-		task := &cluster.Task{Plan: &node.Plan{}, View: &view.View{Nodes: nodes}}
-		question := delnodeQuestion(planner.DeleteSpec{Force: true}, task)
-		if strings.Contains(question, "runs twice") != (state != nil) {
-			t.Errorf("with Pacemaker %t: %s", state != nil, question)
-		}
+func TestAForcedDelnodeAsksAboutTheHarmsThatForceAccepts(t *testing.T) {
+	task := &cluster.Task{Plan: &node.Plan{}, View: &view.View{}}
+	task.Plan.Notes.AddHarm(problem.Outage, problem.CodeQuorum, []string{"n1"}, "", howto.None, "a risk")
+	task.Plan.Accept("quorum")
+	if question := delnodeQuestion(planner.DeleteSpec{Force: true}, task); !strings.Contains(question, "outage: quorum:n1") {
+		t.Error(question)
 	}
 }

@@ -246,6 +246,9 @@ func (o *doctorOptions) fixCall() clientCall[*cluster.Diagnosis] {
 			}
 			return isApproved, err
 		}
+		c.LeftUndone = func(undone problem.Problems) { // a later round updates /etc/pve, or the last diagnosis reports it
+			o.runner.noteUndone(lists.Filter(undone, func(p problem.Problem) bool { return p.Code != problem.CodePmxcfs }))
+		}
 		var tried []string
 		left, err := c.Fix(ctx, seeds, cluster.FixHooks{
 			Begin: func(cause doctor.Cause) {

@@ -9,14 +9,10 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/planner"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/text"
 )
-
-// forceSuccessorHelp explains the --force of the commands that take nodes out of service.
-const forceSuccessorHelp = `--force overrides the check that another node is ready to take over each
-promoted Pacemaker resource, such as a primary database. Without such a node,
-the resource's most recent data may be lost.`
 
 type drainOptions struct {
 	ui     *console
@@ -52,7 +48,7 @@ quorum. The command always asks for confirmation, and refuses if the node
 responds. Guests that have only a replica elsewhere need --from-replica, because
 they lose all changes made since the last replication.
 
-` + forceSuccessorHelp,
+` + forceHelpFor(risk.Drain),
 		Example: `  # preview where resources and guests would move
   clusterctl drain n2 --dry-run
   # drain a node, including guests with local disks
@@ -167,7 +163,7 @@ and authkey, rejoins, and then gets its vote back.
 
 This command asks for confirmation. Use --yes in scripts.
 
-` + forceSuccessorHelp,
+` + forceHelpFor(risk.Park),
 		Example: `  # park a node and power it off until it is needed
   clusterctl park n3 --poweroff
   # bring the node back after it has booted

@@ -16,6 +16,7 @@ import (
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/text"
 )
@@ -104,7 +105,7 @@ off by this deadline, forcibly if necessary, regardless of any other activity in
 the cluster. Such a shutdown is never refused, and once confirmed, it cannot be
 canceled with Ctrl-C. Several calls at once become one shutdown.
 
-` + forceSuccessorHelp + `
+` + forceHelpFor(risk.StayOff) + `
 
 Without --poweroff, --force also skips waiting for running Proxmox VE tasks,
 which can leave a migrating VM paused.`,
@@ -225,7 +226,7 @@ restart is aborted if a resource fails, or would unexpectedly remain stopped.
 With --keep-resources, no resources are stopped or moved. Instead, Pacemaker is
 put in maintenance mode during the restart, and does not fence any node.
 
-` + forceSuccessorHelp + `
+` + forceHelpFor(risk.Restart) + `
 
 --force also skips waiting for running Proxmox VE tasks, which can leave a
 migrating VM paused.`,

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/cluster"
 	"clusterctl/cluster/change/upgrade"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 )
@@ -74,7 +75,7 @@ to continue, or clusterctl op undo to cancel it.
 
 This command asks for confirmation. Use --yes in scripts.
 
-` + forceSuccessorHelp,
+` + forceHelpFor(risk.Maintain),
 		Example: `  # preview the package updates, reboots and migrations
   clusterctl upgrade --dry-run
   # upgrade all nodes
@@ -208,7 +209,7 @@ to continue, or clusterctl op undo to cancel it.
 
 This command asks for confirmation. Use --yes in scripts.
 
-` + forceSuccessorHelp,
+` + forceHelpFor(risk.Maintain),
 		Example: `  # reboot one node
   clusterctl reboot n3
   # reboot all nodes, one at a time

@@ -96,9 +96,11 @@ func (ui *console) printTextTo(w io.Writer, text string) error {
 	return err
 }
 
-// warn prints one warning that is about no node.
+// warn prints a note about the command line, or about a file on this machine. What a plan does to nodes belongs in its notes.
 func (ui *console) warn(code problem.Code, remedy howto.Remedy, format string, args ...any) {
-	ui.printProblems(problem.Problems{problem.New(problem.Warning, code, "", remedy, format, args...)})
+	var ps problem.Problems
+	ps.AddNote(problem.Harmless("it is about the input or what was read, and no node is changed for it"), code, "", remedy, format, args...)
+	ui.printProblems(ps)
 }
 
 // printKept names the copy of a replaced file, if there is one.

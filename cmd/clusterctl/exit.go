@@ -190,7 +190,8 @@ func printErrorJSON(ui *console, err error, code int, outcome string, next howto
 	list := make([]cli.Problem, 0, len(problems))
 	for _, p := range problems {
 		list = append(list, cli.Problem{
-			Code: string(p.Code), Node: p.Node, Message: ui.inv.withName(p.Message), Remedy: p.Remedy.String(), Steps: p.Remedy, Accept: string(p.Harm),
+			Code: string(p.Code), Node: p.Node, Message: ui.inv.withName(p.Message), Remedy: p.Remedy.String(), Steps: p.Remedy,
+			Accept: string(p.Harm), Harm: string(p.Kind),
 		})
 	}
 

@@ -28,6 +28,7 @@ var topics = []topic{
 	{"rrp", "redundant rings (RRP) and knet links"},
 	{"token", "the token timeout, and how to change it"},
 	{"flags", "global flags and how to select a cluster"},
+	{"accept", "the words for --accept, by kind of harm"},
 	{"exit-codes", "exit codes and their meanings"},
 	{"codes", "all problem codes"},
 	{"environment", "environment variables and files"},
@@ -37,7 +38,7 @@ var topics = []topic{
 // topicAliases has other words under which help finds a topic.
 var topicAliases = map[string]string{
 	"stonith": "fencing", "sbd": "fencing", "pcs": "pacemaker", "crm": "pacemaker", "pvecm": "proxmox",
-	"rrp_mode": "rrp", "knet": "rrp", "totem.token": "token", "consensus": "token",
+	"rrp_mode": "rrp", "knet": "rrp", "totem.token": "token", "consensus": "token", "consent": "accept",
 }
 
 func topicNames() []string {
@@ -63,6 +64,8 @@ func topicText(root *cobra.Command, name string, width int) string {
 		return tokenTopic
 	case "flags":
 		return flagsTopic(root, width)
+	case "accept":
+		return acceptTopic(width)
 	case "exit-codes":
 		return exitCodesTopic(width)
 	case "codes":
@@ -125,6 +128,28 @@ The cluster is selected by the first of these that applies:
 Commands that create a cluster or change its nodes, including apply, save the
 list of nodes in ~/.config/clusterctl. destroy renames that file to .bak.
 `
+}
+
+const acceptIntro = `A command refuses any harm that you have not asked for, and prints the words
+that accept it. Pass them to --accept, separated by commas, or put them in
+CLUSTERCTL_ACCEPT. On a terminal, you are asked instead. --yes accepts no harm.
+
+CODE:SUBJECT covers one subject. CODE alone covers all subjects, and every kind
+of harm under which it is listed below.
+`
+
+// acceptTopic lists the words for --accept by kind of harm.
+func acceptTopic(width int) string {
+	var b strings.Builder
+	b.WriteString(acceptIntro)
+	for _, alike := range lists.GroupBy(problem.HarmTable(), func(h problem.HarmInfo) problem.HarmKind { return h.Kind }) {
+		rows := lists.Map(alike, func(h problem.HarmInfo) helpRow {
+			return helpRow{problem.AcceptWord(h.Code, h.Subject), h.Meaning}
+		})
+		kind := string(alike[0].Kind)
+		fmt.Fprintf(&b, "\n%s:\n%s", strings.ToUpper(kind[:1])+kind[1:], alignedRows(rows, width*3/8-4, width))
+	}
+	return b.String()
 }
 
 // exitCodeMeaning is a way in which clusterctl can end.
@@ -361,7 +386,8 @@ before the watchdog expires.
 See also configuration.md in the manual.
 ` + whereManualIs
 
-// codeAdvice has a section for each problem code, with its causes and remedies. It is Markdown with paragraphs and lists only.
+// codeAdvice has a section for each problem code, with its causes and remedies. It is Markdown with paragraphs, lists
+// and blocks of commands.
 //
 //go:embed code_advice.md
 var codeAdvice string
@@ -376,11 +402,18 @@ func adviceFor(code string) string {
 // commandParagraph matches a paragraph that consists of one command in backquotes.
 var commandParagraph = regexp.MustCompile("^`([^`]+)`$")
 
-// wrapAdvice fits the paragraphs and lists of a section to width. A paragraph that is a command is laid out as in a
-// remedy, so that it can be copied: indented below its sentence, on one line and without backquotes.
+// wrapAdvice fits the paragraphs and lists of a section to width. Commands are laid out as in a
+// remedy, so that they can be copied: indented below their sentence, each on one line and without backquotes.
 func wrapAdvice(section string, width int) string {
 	var b strings.Builder
 	for paragraph := range strings.SplitSeq(section, "\n\n") {
+		if block, isBlock := strings.CutPrefix(paragraph, "```"); isBlock {
+			_, commands, _ := strings.Cut(strings.TrimSuffix(block, "```"), "\n") // the first line may name a language
+			for line := range strings.Lines(commands) {
+				b.WriteString("  " + line)
+			}
+			continue
+		}
 		if command := commandParagraph.FindStringSubmatch(paragraph); command != nil {
 			b.WriteString("  " + strings.ReplaceAll(command[1], "\n", " ") + "\n")
 			continue

@@ -2,12 +2,14 @@ package main
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node/risk"
+	"clusterctl/internal/lists"
 )
 
 // addNoOutageFlag adds --no-outage to a command that takes nodes out of service.
@@ -19,6 +21,12 @@ func addNoOutageFlag(c *cobra.Command, noOutage *bool) {
 func addOutageFlags(c *cobra.Command, noOutage, force *bool) {
 	addNoOutageFlag(c, noOutage)
 	c.Flags().BoolVar(force, "force", false, "proceed even if no other node can take over a promoted resource")
+}
+
+// forceHelpFor lists the harms that --force accepts in a command that takes nodes out of service for this purpose.
+func forceHelpFor(purpose risk.Purpose) string {
+	rows := lists.Map(purpose.Overrides(), func(o risk.Override) helpRow { return helpRow{o.Word, o.Case} })
+	return "--force accepts only these risks, as --accept does with the same words:\n" + strings.TrimSuffix(helpTable(rows, pageWidth), "\n")
 }
 
 // addPromoteTimeoutFlag adds --promote-timeout to a command that takes one node down after the other.

@@ -20,7 +20,7 @@ func (ui *console) printProblems(ps problem.Problems) {
 	w := ui.Wrapping(ui.Err)
 	ps = ui.withoutRepeats(ps.WithCommands(ui.complete))
 	for i, p := range ps {
-		text := withNode(p.Node, ui.inv.withName(p.Message))
+		text := ui.textOf(p)
 		word := "error"
 		if p.Severity == problem.Warning {
 			word = "warning"
@@ -31,6 +31,31 @@ func (ui *console) printProblems(ps problem.Problems) {
 		if !isShared {
 			fmt.Fprint(ui.Err, ui.ErrRemedy(p.Remedy))
 		}
+	}
+}
+
+// textOf returns the message of a problem after its node. The first line of a harm ends with its kind and its words for --accept.
+func (ui *console) textOf(p problem.Problem) string {
+	p.Message = ui.inv.withName(p.Message)
+	summary, quoted := p.Lines()
+	if p.Harm != "" {
+		summary += " [" + describeHarms(problem.Problems{p}) + "]"
+	}
+	return withNode(p.Node, strings.Join(append([]string{summary}, quoted...), "\n"))
+}
+
+// describeHarms names each kind of harm, followed by the first few of its words for --accept.
+func describeHarms(harms problem.Problems) string {
+	byKind := lists.GroupBy(harms, func(p problem.Problem) problem.HarmKind { return p.Kind })
+	return strings.Join(lists.Map(byKind, func(alike []problem.Problem) string {
+		return string(alike[0].Kind) + ": " + firstOf(problem.Problems(alike).AcceptWords(), 3)
+	}), "; ")
+}
+
+// printWarnings prints the notes of a plan while its progress is shown.
+func (ui *console) printWarnings(p *cli.Progress, notes problem.Problems) {
+	for _, w := range ui.withoutRepeats(notes) {
+		p.WarnWithRemedy("warning: "+ui.textOf(w), w.Remedy)
 	}
 }
 
@@ -50,6 +75,7 @@ func (ui *console) withoutRepeats(ps problem.Problems) problem.Problems {
 		if p.Code != problem.CodeUnfinished {
 			p.SetRemedy(ui.sharedRemedy(remedies))
 		}
+		p.Harm = problem.Problems(alike).JoinedHarm()
 		p.Node = problem.NamesOrCount(nodes)
 		if len(nodes) > cli.MostUnfolded && p.Remedy.String() != alike[0].Remedy.String() { // the admin has to repeat it for each of them
 			p.Node = cli.Ranges(nodes)
@@ -73,13 +99,14 @@ func (ui *console) withoutRepeats(ps problem.Problems) problem.Problems {
 // sameCause is equal for problems that differ only in their nodes.
 type sameCause struct {
 	severity problem.Severity
+	kind     problem.HarmKind
 	message  string
 	remedy   string // see howto.Remedy.Outline
 	hasNode  bool
 }
 
 func causeOf(p problem.Problem) sameCause {
-	cause := sameCause{severity: p.Severity, message: p.Message, hasNode: p.Node != ""}
+	cause := sameCause{severity: p.Severity, kind: p.Kind, message: p.Message, hasNode: p.Node != ""}
 	switch {
 	case p.Code == problem.CodeUnfinished:
 	case cause.hasNode:
@@ -112,7 +139,7 @@ func (ui *console) printProblemSection(w io.Writer, ps problem.Problems) {
 }
 
 func (ui *console) printProblem(w io.Writer, p problem.Problem) {
-	text := withNode(p.Node, ui.inv.withName(p.Message))
+	text := ui.textOf(p)
 	style := cli.Bad
 	if p.Severity == problem.Warning {
 		style = cli.Warn
@@ -160,6 +187,7 @@ func (ui *console) foldProblems(ps problem.Problems) problem.Problems {
 			remedies = append(remedies, p.Remedy)
 		}
 		first.SetRemedy(ui.sharedRemedy(remedies))
+		first.Harm = problem.Problems(alike).JoinedHarm()
 	})
 }
 

@@ -25,8 +25,8 @@ type prompter struct {
 
 	yes, dryRun bool // with either, nothing needs confirmation
 
-	accept []string // the words of --accept
-	harms  []string // the words for the harms that the next question names
+	accept []string         // the words of --accept
+	harms  problem.Problems // those that the next question names
 }
 
 // canInteract reports whether questions can be asked.
@@ -52,7 +52,7 @@ func (prompt *prompter) askToContinue(ctx context.Context, question string) erro
 	}
 
 	if len(prompt.harms) > 0 {
-		question = "Answering yes accepts the risks listed above (" + cli.Clean(firstOf(prompt.harms, 4)) + "). " + question
+		question = "Answering yes accepts the risks listed above (" + cli.Clean(describeHarms(prompt.harms)) + "). " + question
 	}
 	prompt.harms = nil
 
@@ -82,7 +82,7 @@ func (prompt *prompter) confirm(ctx context.Context, ask func() error, plans ...
 		return nil
 	}
 
-	prompt.harms = harms.AcceptWords()
+	prompt.harms = harms
 	err := ask()
 	if err == nil && len(prompt.harms) > 0 {
 		err = prompt.askToContinue(ctx, "Continue?")

@@ -30,7 +30,7 @@ func TestOneQuestionAcceptsTheHarmsOfAPlan(t *testing.T) {
 			streams := &cli.Streams{In: strings.NewReader(tt.answer + "\n"), Err: &screen, InTTY: tt.isTerminal, ErrTTY: tt.isTerminal}
 			prompt := &prompter{ui: &console{Streams: streams}, yes: tt.yes}
 			plan := &node.Plan{}
-			plan.Notes.Warn(problem.CodeFence, "", howto.None, "a risk")
+			plan.Notes.AddNote(problem.Harmless("a test"), problem.CodeFence, "", howto.None, "a risk")
 			if tt.isHarm {
 				plan.Notes[0] = plan.Notes[0].AsHarm(problem.Outage, "n2")
 			}
@@ -45,7 +45,7 @@ func TestOneQuestionAcceptsTheHarmsOfAPlan(t *testing.T) {
 			if got := strings.Count(screen.String(), "[y/N]"); got != tt.questions || errors.Is(err, errDeclined) != (tt.answer == "n") {
 				t.Errorf("%d questions, and the error %v", got, err)
 			}
-			if got := strings.Count(screen.String(), "fence:n2"); got != tt.questions {
+			if got := strings.Count(screen.String(), "outage: fence:n2"); got != tt.questions {
 				t.Errorf("the harm is named %d times", got)
 			}
 			if isLeft := len(plan.Harms()) > 0; isLeft != (tt.isHarm && tt.answer != "y") {

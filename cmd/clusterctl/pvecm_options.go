@@ -210,7 +210,8 @@ func (o *pvecmNodeOptions) priorityWarnings() problem.Problems {
 		if _, priority := parsePvecmLink(&reportedElsewhere, n, o.link[n]); priority != nil {
 			remedy := howto.Step("To change the priority after joining, run",
 				howto.Tool("link", "set", strconv.Itoa(n), "--priority", strconv.Itoa(*priority)))
-			warnings.Warn(problem.CodeBadLink, "", remedy,
+			warnings.AddNote(problem.Harmless("pvecm ignores it too, and the node uses the priorities of the cluster"),
+				problem.CodeBadLink, "", remedy,
 				"ignoring the priority of link %d: link priorities are cluster-wide settings", n)
 		}
 	}

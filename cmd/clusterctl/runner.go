@@ -142,9 +142,7 @@ func (runner *taskRunner) approvePlan(ctx context.Context, t *cluster.Task, p *c
 	notes := runner.prompt.notesToShow(t.Plan)
 	isRefused := len(t.Plan.Harms()) > 0 && !runner.prompt.asksAboutHarms()
 	if !runner.dryRun && !isRefused {
-		for _, w := range runner.ui.withoutRepeats(notes.WithCommands(runner.ui.complete)) {
-			p.WarnWithRemedy("warning: "+withNode(w.Node, w.Message), w.Remedy)
-		}
+		runner.ui.printWarnings(p, notes.WithCommands(runner.ui.complete))
 		for _, line := range workLines(t.Plan) {
 			p.Warn(line)
 		}

@@ -106,7 +106,7 @@ func TestTheOnlyNodeOfADestroyedClusterKeepsItsStorageAndTokens(t *testing.T) {
 func TestAPurgeRevokesTheKeyOfANodeThatWasRemovedEarlier(t *testing.T) {
 	s := newScriptedCluster(t, 2, "", (*sim.Machine).Virtualize).addSecrets()
 	s.Machine("n1").SetShared("nodes/n3/qemu-server/100.conf", "memory: 512\n")
-	s.expect(cli.ExitOK, "delnode --purge n3")
+	s.expect(cli.ExitBad, "delnode --purge n3") // the guest keeps the node's directory
 	s.checkAuthorizedKeys("n2", keysOfMembers+keyOfAdmin)
 }
 

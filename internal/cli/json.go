@@ -17,6 +17,7 @@ type Problem struct {
 	Remedy  string       `json:"remedy"`           // what to do; empty when there is nothing
 	Steps   howto.Remedy `json:"steps"`            // Remedy as data
 	Accept  string       `json:"accept,omitempty"` // the argument of --accept, if the problem is a harm
+	Harm    string       `json:"harm,omitempty"`   // the kind of that harm
 }
 
 // JSON writes v as one indented document.

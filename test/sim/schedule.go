@@ -367,6 +367,9 @@ func (p *player) runCommand(ctx context.Context, a *Admin, command Command, main
 	c := a.newClient()
 	p.useQueue(c)
 	c.Approve = func(_ context.Context, t *cluster.Task) (bool, error) {
+		if risksQuorumByRemoval(t.Plan) { // the Client refuses it
+			return true, nil
+		}
 		t.Plan.AcceptAll()
 		p.preparePlan(a, t.Plan, main)
 		return true, nil
@@ -561,4 +564,11 @@ func (p *player) endOperations(ctx context.Context, round int) bool {
 	p.judgeServiceBack(err)
 	p.logEvent("op %s of what is %s at %s, from %s: %v", verb, o.State, o.Step, from, err)
 	return false
+}
+
+// risksQuorumByRemoval reports whether nodes leave without quorum, or at its cost. The admin of a schedule does not accept that.
+func risksQuorumByRemoval(plan *node.Plan) bool {
+	return len(plan.Stops) == 1 && plan.Stops[0].GivesUpVotes() && slices.ContainsFunc(plan.Harms(), func(harm problem.Problem) bool {
+		return harm.Code == problem.CodeQuorum || harm.Code == problem.CodeNotQuorate
+	})
 }

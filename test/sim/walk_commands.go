@@ -271,10 +271,10 @@ func (c *invocation) noteConsents(texts ...string) {
 func (c *invocation) isScript() bool { return c.has("--yes") }
 
 // heeded returns the warnings that can excuse an outcome. For a script, those are only the harms that the command itself
-// accepts, as delnode --offline does, and the loss of quorum that delnode --force allows.
+// accepts, as delnode --offline and --force do.
 func (c *invocation) heeded() problem.Problems {
 	return lists.Filter(slices.Concat(c.said, c.consents), func(p problem.Problem) bool {
-		return !c.isScript() || p.Harm != "" || p.Code == problem.CodeQuorum && c.has("--force")
+		return !c.isScript() || p.Harm != ""
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/lists"
 )
@@ -94,9 +95,14 @@ func (w *commandWatch) wasRemoved(p, other partition) bool {
 	return isBystander && !wasKnownToBeUp && w.wasUnlisted(p, other)
 }
 
-// noteRemovedAlive notes the nodes that a command removes as dead without --force, although their sshd answers.
+// noteRemovedAlive notes the nodes that a command removes as dead although their sshd answers, unless the admin has
+// accepted a second quorum there.
 func (c *invocation) noteRemovedAlive() {
-	if c.kind.name != "delnode" || !c.has("--offline") || c.has("--force") {
+	if c.kind.name != "delnode" || !c.has("--offline") {
+		return
+	}
+	isRival := func(p problem.Problem) bool { return p.Code == problem.CodeOnline && p.Kind == problem.SecondQuorum }
+	if slices.ContainsFunc(c.said, isRival) {
 		return
 	}
 	c.w.withLock(func() {

@@ -85,17 +85,18 @@ func (c *Connector) findOperationsOnce(ctx context.Context, seeds []node.PlanNod
 		nodes[name] = n
 	}
 	var warnings problem.Problems
+	onlyReads := problem.Harmless("the search changes nothing, and an operation stays open on the nodes that it cannot read")
 	for _, p := range unread {
-		warnings.Report(true, p)
+		warnings = append(warnings, p.AsNote(onlyReads))
 	}
 	for _, v := range r.found {
 		if v.Err != nil && nodes[v.Name] == nil {
 			p := problem.OfNode(v.Name, v.Err)
-			p.Severity, p.Message = problem.Warning, "could not check for open operations: "+p.Message
+			p.Message = "could not check for open operations: " + p.Message
 			for _, o := range ops {
 				pve.ExplainRefusedLogin(&p, o.Plan())
 			}
-			warnings = append(warnings, p)
+			warnings = append(warnings, p.AsNote(onlyReads))
 		}
 	}
 	return FoundOperations{

@@ -158,7 +158,8 @@ func TestEveryCommandObeysOKToStop(t *testing.T) {
 			if err == nil && len(p.Harms()) == 0 && needsConsent {
 				t.Errorf("seed %d: %s %s goes ahead against: %v", seed, command, name, reasons)
 			}
-			if err == nil && p.WasQuorate() && command == "delnode" && p.Quorum.Lowest.Votes < p.Quorum.Lowest.Quorum && len(running) > 2 {
+			goesAhead := err == nil && !p.Harms().HasCode(problem.CodeQuorum, "")
+			if goesAhead && p.WasQuorate() && command == "delnode" && p.Quorum.Lowest.Votes < p.Quorum.Lowest.Quorum && len(running) > 2 {
 				t.Errorf("seed %d: delnode %s loses quorum: %+v", seed, name, p.Quorum)
 			}
 			_, strictErr := s.plan(t, command, name, noOutage)

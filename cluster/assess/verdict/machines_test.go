@@ -17,12 +17,11 @@ import (
 
 func decline(context.Context, *cluster.Task) (bool, error) { return false, nil }
 
-func TestANodeOfProxmoxVEWithCephLeavesOnlyByForce(t *testing.T) {
+func TestANodeOfProxmoxVEWithCephLeavesOnlyWithConsent(t *testing.T) {
 	s := &site{World: clustertest.WithPVE(t, 3, 3), cephRefusal: map[string]string{"n3": ""}}
-	_, err := s.plan(t, "delnode", "n3", asUsual)
-	mentions(t, "delnode", err, "these Ceph daemons would keep running", "mon.n3")
+	mentions(t, "delnode", s.refusal(t, "delnode", "n3", asUsual), "--accept ceph:n3", "mon.n3")
 	p, err := s.plan(t, "delnode", "n3", risk.Options{Force: true})
-	if err != nil {
+	if err != nil || len(p.Harms()) > 0 {
 		t.Fatal(err)
 	}
 	mentions(t, "delnode --force", p.Notes, "these Ceph daemons would keep running")

@@ -48,7 +48,8 @@ func warnOfDisabledDevice(notes *problem.Problems, nodes []string) {
 		howto.Step("After a reboot, start both services", howto.Tool(append([]string{"start"}, nodes...)...)),
 		howto.Or("Alternatively, enable both services at boot", howto.Tool(append([]string{"enable"}, nodes...)...)),
 	)
-	notes.Warn(problem.CodeDevice, "", remedy,
+	notes.AddNote(problem.Harmless("the admin has chosen not to start corosync at boot, and the device follows that choice"),
+		problem.CodeDevice, "", remedy,
 		"corosync and corosync-qdevice are not enabled at boot on %s, and both must be running for the quorum device to vote",
 		problem.AndList(nodes))
 }

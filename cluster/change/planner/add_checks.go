@@ -213,7 +213,8 @@ func PlaceAdded(
 		addrs := s.returningAddrs(ps, n, entry, facts[i], all, networks)
 		nodes[i] = corosyncconf.Node{Name: n.Name, ID: entry.ID, Votes: entry.Votes, Addrs: addrs}
 		if !pve.IsFormerMember(v, facts[i]) {
-			ps.Warn(problem.CodeReinstalled, n.Name, howto.None,
+			ps.AddNote(problem.Harmless("the machine has the name of the entry, and nothing else uses its id"),
+				problem.CodeReinstalled, n.Name, howto.If("To give it a new id instead, remove the old node first"),
 				"the node was reinstalled and will rejoin with its previous node id (%d) and %s",
 				entry.ID, problem.CountOf(entry.Votes, "vote"))
 		}
@@ -233,7 +234,8 @@ func warnOfLowestID(ps *problem.Problems, conf corosyncconf.Config, added []coro
 	}
 	for _, n := range added {
 		if !slices.ContainsFunc(conf.Nodes, func(old corosyncconf.Node) bool { return old.ID <= n.ID }) {
-			ps.Warn(problem.CodeBadID, n.Name, howto.Step("To prefer another node, set auto_tie_breaker_node or the quorum device's tie_breaker"),
+			ps.AddNote(problem.Harmless("exactly one side of an even split keeps quorum, as before"),
+				problem.CodeBadID, n.Name, howto.Step("To prefer another node, set auto_tie_breaker_node or the quorum device's tie_breaker"),
 				"the node gets a lower id (%d) than all members; by default, the side with the lowest id wins an even split", n.ID)
 		}
 	}

@@ -126,12 +126,12 @@ func TestForceIsNotHeldBackMidway(t *testing.T) {
 	w := clustertest.Running(t, 2, 2, clustertest.Setting("quorum.two_node=", "quorum.auto_tie_breaker=1"))
 	w.Trouble = nil
 	s := planner.DeleteSpec{Nodes: []string{"n2"}}
-	if _, err := dryrun.Delete(s, w.View(t)); !problem.ProblemsOf(err).Has(problem.Refused) {
+	if p, err := dryrun.Delete(s, w.View(t)); err != nil || !p.Harms().HasCode(problem.CodeQuorum, "n2") {
 		t.Errorf("without --force: %v", err)
 	}
 	s.Force = true
 	p, err := dryrun.Delete(s, w.View(t))
-	if err != nil {
+	if err != nil || len(p.Harms()) > 0 {
 		t.Fatal(err)
 	}
 	if err := w.CarryOut(t, p); err != nil {
@@ -462,7 +462,7 @@ func TestDeleteBesideDeadNodesNeedsQuorumAfterwards(t *testing.T) {
 	t.Run("one of two is enough with two_node", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, nil)
 		w.Lose("n3")
-		if _, err := dryrun.Delete(n2, w.View(t)); !problem.ProblemsOf(err).HasCode(problem.CodeQuorum, "") {
+		if p, err := dryrun.Delete(n2, w.View(t)); err != nil || !p.Harms().HasCode(problem.CodeQuorum, "") {
 			t.Errorf("without fencing: got %v", err)
 		}
 		p, err := dryrun.Delete(n2, fencedHosts.on(w.View(t), "n2"))
@@ -477,7 +477,7 @@ func TestDeleteBesideDeadNodesNeedsQuorumAfterwards(t *testing.T) {
 		w := clustertest.Running(t, 5, 5, nil)
 		w.Lose("n4")
 		w.Lose("n5")
-		_, err := dryrun.Delete(n2, w.View(t))
+		_, err := planner.Delete(n2, w.View(t))
 		ps := problem.ProblemsOf(err).Errors()
 		if len(ps) != 1 || ps[0].Code != problem.CodeQuorum || !slices.Contains(ps[0].Remedy.Lines(), "clusterctl delnode --offline n4 n5") {
 			t.Errorf("got %v", err)

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -349,7 +350,8 @@ func warnOfSettings(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 		pacemaker.WarnOfNewClusterName(ps, v, is.ClusterName)
 	}
 	if is.RRPMode == "active" && was.RRPMode != "active" && node.OldestRelease(v.ReachedFacts()) == corosyncconf.V24 {
-		ps.Warn(problem.CodeVersion, "", howto.Step("Use rrp_mode passive instead"),
+		ps.AddNote(problem.Harmless("the admin has asked for this mode by name, and corosync 2 runs with it"),
+			problem.CodeVersion, "", howto.Step("Use rrp_mode passive instead"),
 			"rrp_mode active is not supported by the corosync project")
 	}
 }
@@ -384,12 +386,10 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 			ps.Add(problem.CodeVersion, "", howto.Say(remedy), "%s", text)
 		case e <= corosyncconf.Reload:
 			if c.Remark != "" && !c.Twice {
-				ps.Warn(problem.CodeNeedsRestart, "", howto.None, "%s", text)
+				ps.AddNote(problem.Harmless("the remark says why a setting has less effect than the admin may expect"),
+					problem.CodeNeedsRestart, "", howto.None, "%s", text)
 			}
-		case e == corosyncconf.LinkReplace && !stopsAll:
-			ps.Warn(problem.CodeNeedsRestart, "", howto.None,
-				"%s: corosync cannot change an active link, so the link will be removed and added again", text)
-		case stopsAll:
+		case e == corosyncconf.LinkReplace, stopsAll:
 		case !s.Restart && e == corosyncconf.RollingRestart:
 			ps.Add(problem.CodeNeedsRestart, "", howto.Step("Use --restart to restart the nodes one at a time"),
 				"%s: this change requires a rolling restart of corosync", text)
@@ -409,10 +409,18 @@ func checkNoWorse(v *view.View, ps *problem.Problems, wanted *corosyncconf.File)
 
 func reportNewFindings(ps *problem.Problems, old, wanted *corosyncconf.File, target corosyncconf.Target) {
 	for _, f := range corosyncconf.Worse(old, wanted, target) {
-		if f.Severity == corosyncconf.Bad {
-			ps.Add(problem.CodeConfigInvalid, "", howto.Say(f.Remedy), "%s: %s", f.Code, f.Message)
-		} else if f.Code != corosyncconf.CodeTwoNodeGuests { // the plan warns of RiskGuestsTwice
-			ps.Warn(problem.CodeConfigInvalid, "", howto.Say(f.Remedy), "%s: %s", f.Code, f.Message)
+		remedy, message := howto.Say(f.Remedy), fmt.Sprintf("%s: %s", f.Code, f.Message)
+		switch {
+		case f.Severity == corosyncconf.Bad:
+			ps.Add(problem.CodeConfigInvalid, "", remedy, "%s", message)
+		case f.Code == corosyncconf.CodeTwoNodeGuests: // the plan has RiskGuestsTwice
+		case f.Code == corosyncconf.CodeTwoNodeRace, f.Code == corosyncconf.CodeStanding && !wanted.Config().Quorum.WaitForAll:
+			ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, []string{string(f.Code)}, "", remedy, "%s", message)
+		case f.Code == corosyncconf.CodeKeyInFile:
+			ps.AddHarm(problem.ExposedAccess, problem.CodeKeyMode, nil, "", remedy, "%s", message)
+		default:
+			ps.AddNote(problem.Harmless("the admin has asked for this setting, and votes and watchdogs have their own checks"),
+				problem.CodeConfigInvalid, "", remedy, "%s", message)
 		}
 	}
 }

@@ -43,7 +43,8 @@ func (s ConfSpec) checkKey(v *view.View, ps *problem.Problems, wanted *corosyncc
 		return
 	}
 	if owners := lists.Filter(v.Names(), func(name string) bool { return v.Node(name).Facts.Key.Exists }); len(owners) > 0 {
-		ps.Warn(problem.CodeKeyExists, "", howto.None,
+		ps.AddNote(problem.Harmless("no node uses that key, and it is kept as .bak"),
+			problem.CodeKeyExists, "", howto.If("To use that key instead, copy it to all nodes first"),
 			"the unused authkey on %s will be replaced, because the nodes do not all have the same key", problem.NamesOrCount(owners))
 	}
 }

@@ -43,7 +43,8 @@ func chooseKnetIDs(ps *problem.Problems, v *view.View, wanted *corosyncconf.File
 		}
 	}
 	if len(ids) > 0 {
-		ps.Warn(problem.CodeNeedsRestart, "", howto.Step("Update any scripts that use the old node ids"),
+		ps.AddNote(problem.Harmless("the plan renumbers the nodes in Pacemaker too, and the ids keep their order"),
+			problem.CodeNeedsRestart, "", howto.Step("Update any scripts that use the old node ids"),
 			"knet supports only node ids up to %d, so %s", view.MaxKnetID, problem.AndList(changes))
 	}
 	return ids

@@ -239,7 +239,8 @@ func (s CreateSpec) forCorosync2(ps *problem.Problems) CreateSpec {
 	case s.RRPMode == "none":
 		refuse("Use --rrp-mode passive instead.", "--rrp-mode none cannot be used with two rings, which require passive or active mode")
 	case s.RRPMode == "active":
-		ps.Warn(problem.CodeVersion, "", howto.Step("Use --rrp-mode passive instead"),
+		ps.AddNote(problem.Harmless("the admin has asked for this mode by name, and corosync 2 runs with it"),
+			problem.CodeVersion, "", howto.Step("Use --rrp-mode passive instead"),
 			"--rrp-mode active is not supported by the corosync project")
 	}
 
@@ -274,7 +275,8 @@ func (s *CreateSpec) adaptToPVE(ps *problem.Problems, facts []*node.Facts) {
 }
 
 func warnOfMulticast(ps *problem.Problems, name string) {
-	ps.Warn(problem.CodeMulticastName, "", howto.Step("Make sure that no other cluster on the same networks has this name"),
+	ps.AddNote(problem.Harmless("the admin has chosen multicast and the name, and no such cluster is known"),
+		problem.CodeMulticastName, "", howto.Step("Make sure that no other cluster on the same networks has this name"),
 		"the multicast address is derived from the cluster name, so another cluster named %s would interfere with this one",
 		name)
 }
@@ -324,12 +326,14 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 	switch {
 	case !f.Conf.Exists, f.Conf.IsFromPackage():
 	case f.Conf.IsDefault():
-		ps.Warn(problem.CodeOtherCluster, f.Node, howto.None, "the existing single-node corosync.conf will be renamed to corosync.conf.bak")
+		ps.AddNote(problem.Harmless("the file belongs to no cluster, and is kept"),
+			problem.CodeOtherCluster, f.Node, howto.None, "the existing single-node corosync.conf will be renamed to corosync.conf.bak")
 	case live > 0:
 		ps.Add(problem.CodeLiveMember, f.Node, howto.Step("Remove the node from that cluster first"),
 			"already running as a member of cluster %s with %s", own, problem.CountOf(live, "other node"))
 	case force:
-		ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
+		ps.AddNote(problem.Harmless("--force asks for this, the node is no live member, and the file is kept"),
+			problem.CodeOtherCluster, f.Node, howto.None,
 			"the existing configuration for cluster %s will be renamed to %s.bak", own, node.ConfPath)
 	case own == ours:
 		ps.Add(problem.CodeOtherCluster, f.Node, howto.Step("Use --force to replace the old files (they are renamed to .bak)"),
@@ -347,7 +351,8 @@ func checkUnused(ps *problem.Problems, f *node.Facts, ours string, force, keyed 
 
 	switch {
 	case force:
-		ps.Warn(problem.CodeKeyExists, f.Node, howto.None, "the existing authkey will be renamed to %s.bak", node.KeyPath)
+		ps.AddNote(problem.Harmless("--force asks for this, and the key is kept"),
+			problem.CodeKeyExists, f.Node, howto.None, "the existing authkey will be renamed to %s.bak", node.KeyPath)
 	case own == "":
 		ps.Add(problem.CodeKeyExists, f.Node, howto.Step("Use --force to rename the existing authkey to .bak and continue"),
 			"an authkey already exists at %s", node.KeyPath)

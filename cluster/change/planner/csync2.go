@@ -121,7 +121,7 @@ func (d *deleting) leaveCsync2() error {
 	}
 
 	for _, p := range blockers {
-		d.plan.Notes.Report(true, p)
+		d.plan.Notes = append(d.plan.Notes, p.AsUndone())
 	}
 
 	if d.key.changes {

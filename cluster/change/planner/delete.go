@@ -28,13 +28,19 @@ import (
 type DeleteSpec struct {
 	Nodes   []string // names or node ids
 	Offline bool     // the nodes are dead, and nothing waits for them
-	Force   bool     // even if the remaining nodes have no quorum, or will lose it, or a promoted resource has no successor
+	Force   bool     // accept the harms of risk.Leave.Overrides
 	Purge   bool     // remove what /etc/pve of Proxmox VE has of the nodes, except guests
 	NewKey  []byte   // the authkey that the remaining nodes change to in the end; nil: Client.Delete makes one
 	KeepKey bool     // Client.Delete leaves the remaining nodes their key, as the planner does without a NewKey
 
 	NoOutage bool // refuse if a resource or guest would stay down
+
+	// MayRiskQuorum makes a lack or loss of quorum, and a second one, harms instead of refusals. Force implies it. It is for
+	// a removal that the admin has typed: remedies and apply must not propose such a plan.
+	MayRiskQuorum bool
 }
+
+func (s DeleteSpec) mayRiskQuorum() bool { return s.MayRiskQuorum || s.Force }
 
 // stopOf returns the stop of those of the leaving nodes that answer.
 func (s DeleteSpec) stopOf(leaving []*view.Node) risk.Stop {
@@ -72,7 +78,7 @@ func planRemoval(s DeleteSpec, v *view.View, separates bool) (*node.Plan, error)
 		return p, err
 	}
 
-	s.Offline = !s.Offline
+	s.Offline, s.MayRiskQuorum = !s.Offline, false
 	_, err = planRemovalAsAsked(s, v, separates)
 	for _, next := range problem.ProblemsOf(err).Errors() {
 		if !slices.ContainsFunc(refusals, func(p problem.Problem) bool { return p.Code == next.Code && p.Node == next.Node }) {
@@ -104,42 +110,61 @@ func planRemovalAsAsked(s DeleteSpec, v *view.View, separates bool) (*node.Plan,
 		remains = warnOfRemoval(&notes, s, v, leaving, sides)
 	}
 
-	p, err := planTwice(func(rollouts int) (*rollout, error) {
-		p := v.NewPlan()
-		p.Notes = slices.Clone(notes)
-		p.Stops = []risk.Stop{s.stopOf(leaving)}
+	plan := func(ignoresQuorum bool) (*node.Plan, error) {
+		return planTwice(func(rollouts int) (*rollout, error) {
+			p := v.NewPlan()
+			p.Notes = slices.Clone(notes)
+			p.Stops = []risk.Stop{s.stopOf(leaving)}
 
-		d := newDeleting(s, v, p, leaving, rollouts)
-		d.separates = separates
-		d.sides = sides
-		d.remains = remains
+			d := newDeleting(s, v, p, leaving, rollouts)
+			d.roll.force = ignoresQuorum
+			d.separates = separates
+			d.sides = sides
+			d.remains = remains
 
-		return d.roll, planPhases(
-			d.moveWorkAway,
-			d.leaveCsync2,
-			d.removeStoppedNodes,
-			d.removeRunningNodes,
-			d.roll.unpinVotes,
-			d.roll.dropTwoNode(d.withKeyNote),
-			d.cleanUp,
-			d.changeKey,
-		)
-	})
+			return d.roll, planPhases(
+				d.moveWorkAway,
+				d.leaveCsync2,
+				d.removeStoppedNodes,
+				d.removeRunningNodes,
+				d.roll.unpinVotes,
+				d.roll.dropTwoNode(d.withKeyNote),
+				d.cleanUp,
+				d.changeKey,
+			)
+		})
+	}
+
+	p, err := plan(notes.HasCode(problem.CodeNotQuorate, ""))
+	if refusals := problem.ProblemsOf(err).Errors(); s.mayRiskQuorum() && slices.ContainsFunc(refusals, isQuorumLoss) {
+		if p, err = plan(true); err == nil {
+			err = addQuorumLoss(v, p, stayingMembers(v, leaving), lists.Filter(refusals, isQuorumLoss))
+		}
+		if err != nil {
+			return nil, append(refusals, lists.Without(problem.ProblemsOf(err).Errors(), refusals)...)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
 
-	forcesQuorumLoss := s.Force && v.IsQuorate() && quorumcheck.RunsOutOfVotes(p)
-	if forcesQuorumLoss {
-		lowest := p.Quorum.Lowest
-		verdict.CheckQuorumLoss(&notes, stayingMembers(v, leaving))
-		if err := notes.Err(); err != nil {
-			return nil, err
-		}
-		p.Notes.Warn(problem.CodeQuorum, "", howto.None, "the cluster will lose quorum during the removal (%d of %d votes, %d required)",
-			lowest.Votes, lowest.Expected, lowest.Quorum)
-	}
+	p.Accept()
 	return p, nil
+}
+
+func isQuorumLoss(p problem.Problem) bool { return p.Code == problem.CodeQuorum }
+
+// addQuorumLoss adds the refusals for a loss of quorum to a plan that ignores them, as harms. It returns an error instead
+// if a node that stays would be fenced or reset.
+func addQuorumLoss(v *view.View, p *node.Plan, staying []*view.Node, refusals problem.Problems) error {
+	var resets problem.Problems
+	if v.IsQuorate() && quorumcheck.RunsOutOfVotes(p) {
+		verdict.CheckQuorumLoss(&resets, staying)
+	}
+	for _, r := range refusals {
+		p.Notes.AddHarm(problem.Outage, problem.CodeQuorum, view.NamesOf(staying), r.Node, r.Remedy, "%s", r.Message)
+	}
+	return resets.Err()
 }
 
 // planPurge plans to delete the data of nodes that left earlier from /etc/pve.
@@ -195,7 +220,6 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 
 	// A leaving node that does not run corosync needs no new file.
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(d.down, name) })
-	d.roll.force = s.Force
 	p.KeepsKey = s.KeepKey
 	d.roll.leaving = view.NamesOf(leaving)
 	if s.NewKey != nil {
@@ -226,7 +250,7 @@ func (d *deleting) removeRunningNodes() error {
 	staying := lists.Filter(d.roll.members, func(m node.Member) bool { return !view.IsAmong(d.alive, m.Name) })
 	final := d.roll.tallyWith(d.finalConf(), staying)
 	losesQuorum := d.v.IsQuorate() && !final.Quorate
-	if losesQuorum && !d.spec.Force {
+	if losesQuorum && !d.roll.force {
 		return d.refuseForQuorum(final)
 	}
 
@@ -237,7 +261,7 @@ func (d *deleting) removeRunningNodes() error {
 		}
 
 		isLast := size == len(rest)
-		if err := d.planBatch(rest[:size], d.spec.Force, isLast); err != nil {
+		if err := d.planBatch(rest[:size], isLast); err != nil {
 			return err
 		}
 		rest = rest[size:]
@@ -268,7 +292,7 @@ func (d *deleting) nextBatchSize(nodes []*view.Node) (int, error) {
 	switch {
 	case size > 0:
 		return size, nil
-	case d.spec.Force:
+	case d.roll.force:
 		return len(nodes), nil
 	default:
 		return 0, d.refuseForQuorum(d.roll.tallyWithout(nodes[0].Conf.ID))
@@ -286,7 +310,7 @@ func (d *deleting) cleanUp() error {
 
 	steps := pacemaker.ForgetRemoved(d.v, gone)
 	isQuorate := len(d.roll.members) > 0 && d.roll.plannedTally().Quorate
-	steps = append(steps, pve.PlanRevocation(d.v, d.plan, view.NamesOf(d.leaving()), isQuorate, d.spec.Force)...)
+	steps = append(steps, pve.PlanRevocation(d.v, d.plan, view.NamesOf(d.leaving()), isQuorate)...)
 	if isQuorate {
 		steps = append(steps, guest.ForgetReceipts(d.v, d.leaving(), d.roll.members[0].Name)...)
 	}
@@ -337,7 +361,7 @@ func (d *deleting) finalConf() corosyncconf.Config {
 }
 
 // planBatch plans that nodes which run corosync leave together. isLast is set if no others follow.
-func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
+func (d *deleting) planBatch(nodes []*view.Node, isLast bool) error {
 	if !view.NeedsEqualVotes(d.v.Conf.Config()) {
 		if err := d.takeVotes(nodes); err != nil {
 			return err
@@ -346,7 +370,7 @@ func (d *deleting) planBatch(nodes []*view.Node, force, isLast bool) error {
 
 	membersBefore := slices.Clone(d.roll.members)
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(nodes, name) })
-	d.planStop(nodes, membersBefore, force)
+	d.planStop(nodes, membersBefore)
 	d.lockOut(nodes)
 	c, err := d.beginUnlisting(nodes)
 	if err != nil {
@@ -481,7 +505,7 @@ func hasID(nodes []*view.Node, id node.ID) bool {
 }
 
 // planStop stops nodes, and waits until the remaining members have seen them leave.
-func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, force bool) {
+func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member) {
 	gone := d.roll.membersAreTogether()
 	gone.Gone = view.IDsOf(nodes)
 
@@ -491,7 +515,7 @@ func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, for
 
 	left := d.roll.tallyWithout(gone.Gone...)
 	view.NoteLowest(d.plan, left)
-	if force && !left.Quorate {
+	if d.roll.force && !left.Quorate {
 		gone.Quorate = false
 	}
 
@@ -505,7 +529,7 @@ func (d *deleting) planStop(nodes []*view.Node, membersBefore []node.Member, for
 
 	// With last_man_standing the nodes keep their votes until they are off the nodelist.
 	isVoting := func(n corosyncconf.Node) bool { return n.Votes > 0 && slices.Contains(gone.Gone, n.ID) }
-	request.KeepsVotes = !force && slices.ContainsFunc(d.roll.conf.Config().Nodes, isVoting)
+	request.KeepsVotes = !d.roll.force && slices.ContainsFunc(d.roll.conf.Config().Nodes, isVoting)
 
 	steps := outofservice.For(d.v, request)
 	d.roll.addSteps(slices.Concat(steps.LateTasks, steps.StopCorosync)...)

@@ -8,7 +8,6 @@ import (
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
-	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/cluster/workload/pacemaker"
@@ -46,8 +45,8 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 		checkOfflineFlag(v, ps, n, leaving, s)
 	}
 
-	if s.Offline && !s.Force {
-		checkNoRivalLeft(v, ps, leaving)
+	if s.Offline {
+		checkNoRivalLeft(v, ps, leaving, s)
 	}
 	if len(leaving) > 0 {
 		checkSomeNodeStays(v, ps, leaving)
@@ -55,16 +54,20 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	return leaving
 }
 
-// checkNoRivalLeft refuses to remove nodes as dead if one of them is up, and they could have quorum by themselves. No later command
-// would see that split brain. A machine with another host key has been reinstalled, and is harmless.
-func checkNoRivalLeft(v *view.View, ps *problem.Problems, leaving []*view.Node) {
+// checkNoRivalLeft objects if one of the nodes that are removed as dead is up, and they could have quorum by themselves.
+// No later command would see that split brain. A machine with another host key has been reinstalled, and is harmless.
+func checkNoRivalLeft(v *view.View, ps *problem.Problems, leaving []*view.Node, s DeleteSpec) {
 	unread := lists.Filter(leaving, func(n *view.Node) bool { return !n.IsRead() })
 	for _, n := range unread {
 		isUp := v.StateOf(n) == view.Unreadable && !n.ShowsOtherHostKey()
-		if isUp && v.QuorumModel().CouldHaveQuorum(view.NamesOf(unread), false) {
-			ps.Add(problem.CodeSecondQuorum, n.Name,
-				howto.Join(howto.Step("Power off the node first"), howto.OrIf("If you know that corosync is stopped there, use --force")),
-				"the node is up, and could keep running as a second cluster with a quorum of its own")
+		remedy := howto.Step("Power off the node first")
+		const message = "the node is up, and could keep running as a second cluster with a quorum of its own"
+		switch {
+		case !isUp || !v.QuorumModel().CouldHaveQuorum(view.NamesOf(unread), false):
+		case s.mayRiskQuorum(): // not under CodeSecondQuorum, which --offline accepts
+			ps.AddHarm(problem.SecondQuorum, problem.CodeOnline, []string{n.Name}, n.Name, remedy, message)
+		default:
+			ps.Add(problem.CodeSecondQuorum, n.Name, remedy, message)
 		}
 	}
 }
@@ -109,7 +112,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 		p.Message += " (the other nodes still see it as a member)"
 	case view.Unreadable:
 		if s.Offline {
-			warnOfRunningMachine(v, ps, n, s.Force)
+			warnOfRunningMachine(v, ps, n)
 			return
 		}
 		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf("If you cannot fix this, power off the node and then remove it")))
@@ -125,7 +128,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 // warnOfRunningMachine warns that a node which is said to be dead is up. That is a harm if it may be running resources or
 // guests, which would then run twice, or if it is only slow and could be stopped cleanly.
 // A machine with another host key has been reinstalled.
-func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node, force bool) {
+func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node) {
 	p := problem.New(problem.Warning, problem.CodeOnline, n.Name, howto.Step("Power off the node"),
 		"the node is up, and corosync may still be running on it")
 	hasWorkload := v.IsPVE() || slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs)
@@ -133,8 +136,10 @@ func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node, forc
 	if isSlow {
 		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf("If it is only slow, omit --offline and add --connect-timeout 1m")))
 	}
-	if (isSlow || hasWorkload && !n.ShowsOtherHostKey()) && !force {
+	if isSlow || hasWorkload && !n.ShowsOtherHostKey() {
 		p = p.AsHarm(problem.RunsTwice, n.Name)
+	} else {
+		p = p.AsNote(problem.Harmless("the machine has no resources or guests of this cluster, and a quorum of its own is a separate harm"))
 	}
 	*ps = append(*ps, p)
 }
@@ -162,7 +167,7 @@ func checkSomeNodeStays(v *view.View, ps *problem.Problems, leaving []*view.Node
 
 // checkReadyWithout is CheckReadyForChange for a removal. Leaving nodes that do not run corosync
 // are exempt from most checks.
-func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving []*view.Node, purpose risk.Purpose) {
+func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving []*view.Node) {
 	parts := view.Partitions(v)
 
 	rest := &view.View{Conf: v.Conf}
@@ -178,15 +183,15 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 	}
 
 	var found problem.Problems
-	CheckReadyForChange(rest, &found, s.Force)
+	CheckReadyForChange(rest, &found, false)
 	found = slices.DeleteFunc(found, func(p problem.Problem) bool {
 		return p.Code == problem.CodePmxcfs && view.IsAmong(leaving, p.Node) && canLeaveWithoutPmxcfs(v.Node(p.Node).Facts)
 	})
-	forceHelps := len(parts) > 0 && len(found.Errors()) == 1 && purpose != risk.Park // the --force of park does not override quorum
 	for _, p := range found {
 		switch {
-		case p.Code == problem.CodeNotQuorate && forceHelps:
-			p.SetRemedy(howto.Join(p.Remedy, howto.Or("Use --force to continue without quorum")))
+		case p.Code == problem.CodeNotQuorate && len(parts) > 0 && s.mayRiskQuorum():
+			p = problem.New(problem.Warning, problem.CodeNotQuorate, "", p.Remedy,
+				"the cluster is not quorate, and the nodes that miss this change may have a quorum of their own").AsHarm(problem.SecondQuorum)
 		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
 			p.SetRemedy(howto.Join(
 				howto.Step("Restore the network connection between the partitions"),
@@ -234,7 +239,8 @@ func warnNotStopped(v *view.View, ps *problem.Problems, leaving []*view.Node) {
 					howto.Step("Before the node's next boot, remove any guests that now belong to other nodes from its /etc/pve/local directory"),
 				)
 			}
-			ps.Warn(problem.CodeOffline, n.Name, remedy,
+			ps.AddNote(problem.Harmless("--offline asks for this, and a node that is seen to be up is a separate harm"),
+				problem.CodeOffline, n.Name, remedy,
 				"the node will be removed from the nodelist without being stopped, and must not come back online with its old cluster files")
 			pacemaker.WarnOfUncleanRemoval(ps, v, n)
 		}
@@ -251,7 +257,7 @@ func checkRemoval(s DeleteSpec, v *view.View) ([]*view.Node, problem.Problems, e
 
 	leaving := findLeaving(v, &ps, s)
 	verdict.Check(&ps, v, s.stopOf(leaving))
-	checkReadyWithout(v, &ps, s, leaving, risk.Leave)
+	checkReadyWithout(v, &ps, s, leaving)
 	return leaving, ps, ps.Err()
 }
 

@@ -3,7 +3,6 @@ package planner
 import (
 	"fmt"
 
-	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
@@ -72,7 +71,7 @@ func (d *deleting) planVoteRemoval(nodes []*view.Node) error {
 	switch {
 	case err != nil:
 		return err
-	case len(losses) == 0 || d.spec.Force:
+	case len(losses) == 0 || d.roll.force:
 	case d.isVotingPair() && d.roll.conf.Config().Quorum.AutoTieBreaker:
 		return d.refuseBesideTieBreaker(nodes[0].Name)
 	case !votequorum.HasEnoughVotes(losses[0].Tally): // otherwise wait_for_all is the cause
@@ -114,9 +113,6 @@ func (d *deleting) refuseBesideTieBreaker(name string) error {
 	if d.v.Conf.Config().CountVoters() > 2 { // the other nodes that leave may need its vote
 		remedy = howto.Step("Remove the nodes one at a time")
 	}
-	if d.canForceQuorum() {
-		remedy = howto.Join(remedy, howto.Or("Alternatively, use --force to accept a brief loss of quorum"))
-	}
 
 	return problem.Refusal(problem.CodeQuorum, name, remedy,
 		"with auto_tie_breaker enabled, removing this node's vote would make the remaining node lose quorum briefly")
@@ -149,22 +145,8 @@ func (d *deleting) refuseForQuorum(left quorum.Tally) error {
 	if configured := d.roll.plannedTally().Expected; d.roll.tallyWithout().Expected > configured {
 		remedy = howto.Step("The expected votes have been raised. Reset them first", howto.Tool("expected", fmt.Sprint(configured)))
 	}
-	if d.canForceQuorum() {
-		remedy = howto.Join(remedy,
-			howto.Or("Use --force to continue anyway; the cluster may then have no quorum until more nodes are online"))
-	}
 
 	return problem.Refusal(problem.CodeQuorum, "", remedy,
 		"the cluster would lose quorum without %s (%d of %d votes left, %d required)",
 		problem.AndList(leaving), left.Votes, left.Expected, left.Quorum)
-}
-
-// canForceQuorum reports whether the command's --force overrides a loss of quorum. That of park does not.
-// Nor does any if a remaining node would be reset or fenced.
-func (d *deleting) canForceQuorum() bool {
-	var ps problem.Problems
-	if d.v.IsQuorate() {
-		verdict.CheckQuorumLoss(&ps, stayingMembers(d.v, d.leaving()))
-	}
-	return d.parking == nil && ps.Err() == nil
 }

@@ -43,7 +43,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 		return nil, ps
 	}
 
-	v = withoutFormerNodes(v, &ps)
+	v = withoutFormerNodes(v)
 	var names []string
 	for i := range v.Nodes {
 		switch n := &v.Nodes[i]; {
@@ -58,7 +58,7 @@ func Destroy(s DestroySpec, v *view.View) (*node.Plan, error) {
 	}
 
 	for _, n := range view.ParkedIn(v.Conf) {
-		ps.Warn(problem.CodeParked, n.Label(),
+		ps.AddUndone(problem.CodeParked, n.Label(),
 			howto.If("To remove the node's cluster configuration too, separate it first", howto.Tool("separate", n.Label())),
 			"the node is parked and will keep its cluster configuration")
 	}
@@ -119,12 +119,10 @@ func checkClusterName(v *view.View, ps *problem.Problems, name string) bool {
 
 // withoutFormerNodes leaves out listed machines that have nothing of the cluster any more. They
 // were reinstalled, or an earlier destroy has cleaned them up.
-func withoutFormerNodes(v *view.View, ps *problem.Problems) *view.View {
+func withoutFormerNodes(v *view.View) *view.View {
 	var former []*node.Facts
 	for _, n := range v.Nodes {
 		if n.Conf != nil && n.Facts != nil && v.CanReturn(*n.Conf, n.Facts) {
-			ps.Warn(problem.CodeReinstalled, n.Name, howto.None,
-				"skipping this node: it has neither the cluster's corosync.conf nor its authkey")
 			former = append(former, n.Facts)
 		}
 	}
@@ -140,7 +138,7 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		return
 	case view.Unreadable:
 		if s.Offline {
-			warnOfRunningMachine(v, ps, n, false)
+			warnOfRunningMachine(v, ps, n)
 		}
 		p.SetRemedy(howto.Join(p.Remedy, howto.OrIf("If you cannot fix this, power off the node and try again")))
 	case view.Stopped, view.Unreachable:
@@ -156,9 +154,10 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		*ps = append(*ps, p)
 		return
 	}
-	ps.Warn(problem.CodeOffline, n.Name,
+	ps.AddNote(problem.Harmless("--offline asks for this, and the cluster starts nothing in place of the node"),
+		problem.CodeOffline, n.Name,
 		howto.Join(howto.Step("Make sure that the node is powered off"), howToDestroyLater(n.Name, s.Name)),
-		"skipping this node: it will keep its cluster configuration and may still be running resources")
+		"skipping this node: it will keep its cluster configuration")
 }
 
 func howToDestroyLater(name, cluster string) howto.Remedy {

@@ -13,7 +13,6 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
 	"clusterctl/cluster/problem"
-	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/cluster/workload/companion"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
@@ -74,12 +73,7 @@ func AddDevice(
 		p.Notes = slices.Clone(ps)
 		p.UntestedArbiter = s.untestedAddress(v, arbiter)
 		r := newRollout(v, p, rollouts)
-		if err := r.planDevice(s); err != nil {
-			return r, err
-		}
-
-		r.noteDeviceUse()
-		return r, nil
+		return r, r.planDevice(s)
 	})
 }
 
@@ -292,15 +286,4 @@ func (s DeviceSpec) WriteDevice(f *corosyncconf.File) error {
 	w.set(net, "algorithm", s.Algorithm)
 	w.set(net, "tls", s.TLS)
 	return w.err
-}
-
-// noteDeviceUse says what a quorum device is good for, where that may surprise.
-func (r *rollout) noteDeviceUse() {
-	conf := r.conf.Config()
-	partition := quorumcheck.AssumePartition(conf, r.members)
-	with, without := partition.CountSurvivableNodes(), partition.WithoutDevice().CountSurvivableNodes()
-	if without == 0 {
-		r.plan.Notes.Warn(problem.CodeDevice, "", howto.None,
-			"with the quorum device, the cluster can tolerate the loss of %s, but only while the arbiter is up", problem.CountOf(with, "node"))
-	}
 }

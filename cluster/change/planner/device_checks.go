@@ -63,14 +63,14 @@ func checkForDevice(v *view.View, ps *problem.Problems, s DeviceSpec) {
 	}
 
 	if s.Algorithm == "ffsplit" && len(conf.Nodes)%2 == 1 {
-		severity := ps.Warn
-		if !s.Force {
-			severity = ps.Add
+		remedy := howto.Step("Use --algorithm lms or add another node")
+		const format = "ffsplit does not improve fault tolerance with %d nodes, and reduces it by one node while the arbiter is down"
+		if s.Force {
+			ps.AddNote(problem.Harmless("the admin has asked for it, and only two failures at once can cost quorum"),
+				problem.CodeDevice, "", remedy, format, len(conf.Nodes))
+		} else {
+			ps.Add(problem.CodeDevice, "", howto.Join(remedy, howto.Or("Use --force to add the quorum device anyway")), format, len(conf.Nodes))
 		}
-		severity(problem.CodeDevice, "",
-			howto.Join(howto.Step("Use --algorithm lms or add another node"), howto.Or("Use --force to add the quorum device anyway")),
-			"ffsplit does not improve fault tolerance with %d nodes, and reduces it by one node while the arbiter is down",
-			len(conf.Nodes))
 	}
 }
 
@@ -111,8 +111,7 @@ func (s DeviceSpec) checkArbiter(ps *problem.Problems, v *view.View, q *node.Arb
 	s.checkNamesake(ps, v, q)
 }
 
-// checkQnetdStart warns that corosync-qnetd gets a database or is started, and refuses if
-// clusterctl cannot do that.
+// checkQnetdStart refuses an arbiter on which clusterctl cannot give corosync-qnetd a database, or start it.
 func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 	host := s.Host.Name
 	hasLostDatabase := q.Active && q.Authority == "" && q.TLS != "Unsupported"
@@ -135,13 +134,10 @@ func (s DeviceSpec) checkQnetdStart(ps *problem.Problems, q *node.Arbiter) {
 			),
 			"corosync-qnetd is still running, but its certificate authority is missing from the certificate database")
 	case q.Authority == "" && q.HasDatabase:
-		ps.Warn(problem.CodeDevice, host,
+		ps.AddNote(problem.Harmless("the database has already lost its authority, and is kept"),
+			problem.CodeDevice, host,
 			howto.If("If other clusters use this arbiter, restore /etc/corosync/qnetd/nssdb from a backup, or they will need new certificates"),
 			"the certificate database of corosync-qnetd is damaged; it will be kept as nssdb.bak, and a new one will be created")
-	case q.Authority == "":
-		ps.Warn(problem.CodeDevice, host, howto.None, "corosync-qnetd has no certificates yet; they will be created")
-	case !q.Active:
-		ps.Warn(problem.CodeDevice, host, howto.None, "corosync-qnetd is not running; it will be started and enabled")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -13,6 +14,7 @@ import (
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 )
 
 // RemoveDevice plans that a running cluster loses its quorum device. The host of the device
@@ -42,25 +44,29 @@ func RemoveDevice(hostGone bool, v *view.View) (*node.Plan, error) {
 		return p, nil
 	}
 
-	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
-	if hostGone {
-		ps.Warn(problem.CodeDevice, "", howto.Step("Make sure that the arbiter is permanently down"),
-			"if other nodes can still reach %s, they will also keep quorum (split brain)", host)
-	}
-
-	for _, n := range v.Nodes {
-		if n.Conf != nil && n.Facts == nil && !hostGone {
-			ps.Warn(problem.CodeDevice, n.Name, howto.None,
-				"this node will have quorum on its own if it starts with its old corosync.conf and can reach only %s", host)
-		}
-	}
-
+	warnOfAbsentClients(&ps, v, hostGone)
 	return planTwice(func(rollouts int) (*rollout, error) {
 		p := v.NewPlan()
 		p.Notes = slices.Clone(ps)
 		r := newRollout(v, p, rollouts)
 		return r, r.planNoDevice()
 	})
+}
+
+// warnOfAbsentClients reports the nodes that keep the device in their file, if the arbiter's vote would give them quorum.
+func warnOfAbsentClients(ps *problem.Problems, v *view.View, hostGone bool) {
+	absent := view.NamesOf(lists.Filter(v.NodesIn(view.Unreachable, view.Unreadable), func(n *view.Node) bool { return n.Facts == nil }))
+	host := cmp.Or(v.Conf.Config().Quorum.Device.Host, "the arbiter")
+	switch {
+	case len(absent) == 0 || !v.QuorumModel().CouldHaveQuorum(absent, true):
+	case hostGone:
+		ps.AddNote(problem.Harmless("--host-gone declares the arbiter dead, so it votes for nobody"),
+			problem.CodeDevice, "", howto.Step("Make sure that the arbiter is permanently down"),
+			"assuming that %s can no longer give its vote to %s", host, problem.AndList(absent))
+	default:
+		ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, absent, "", advice.HowToBringBack(v, absent...),
+			"with the old corosync.conf, %s can get a separate quorum from the vote of %s", problem.AndList(absent), host)
+	}
 }
 
 // planNoDevice plans the steps of RemoveDevice.

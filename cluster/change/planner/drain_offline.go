@@ -175,6 +175,9 @@ func DrainOffline(s ServiceSpec, v *view.View, lost *guest.LostNodes) (*node.Pla
 	}
 	p.Steps = append(p.Steps, planWaitForHA(v, fates)...)
 	p.Notes = ps
+	if s.FromReplica {
+		p.Accept(string(problem.CodeNoReplica))
+	}
 	return p, nil
 }
 
@@ -187,7 +190,8 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost guest.LostNode, mov
 		return
 	}
 	if len(lost.Addresses) == 0 {
-		ps.Warn(problem.CodeNotKnown, lost.Name, howto.Step("Make sure that the node is powered off"),
+		ps.AddNote(problem.Harmless("the node is no member, --offline declares it dead, and the command always asks"),
+			problem.CodeNotKnown, lost.Name, howto.Step("Make sure that the node is powered off"),
 			"the members cannot check that the node is down, because its addresses are unknown")
 	}
 
@@ -206,7 +210,7 @@ func warnOfLostNode(ps *problem.Problems, v *view.View, lost guest.LostNode, mov
 			howto.If("When the node is back, save those disks under new names, move the guests back and resume replication",
 				howto.Tool("undrain", lost.Name)))
 	}
-	ps.Warn(problem.CodeNoReplica, lost.Name, remedy,
+	ps.AddHarm(problem.LostData, problem.CodeNoReplica, replicated, lost.Name, remedy,
 		"%s will lose all changes made since the last replication", problem.AndList(replicated))
 }
 
@@ -218,7 +222,8 @@ func warnOfLeftVolumes(ps *problem.Problems, v *view.View, g guest.Recovered) {
 	if homeID(v, g) != 0 {
 		remedy = howto.If("When the node is back, move the guest back and restore them", howto.Tool("undrain", g.From))
 	}
-	ps.Warn(problem.CodeGuests, g.From, remedy,
+	ps.AddNote(problem.Harmless("the volumes stay untouched on the node, and are unreachable already"),
+		problem.CodeGuests, g.From, remedy,
 		"%s does not need these volumes to start, and will leave them on the node: %s", g.ID, problem.AndList(g.LeftVolumes))
 }
 

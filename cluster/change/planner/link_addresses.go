@@ -14,6 +14,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -132,7 +133,8 @@ func (l *linkPlan) warnOfOtherNetworks(ps *problem.Problems, addrs map[node.ID]s
 				howto.Tool("link", "set", strconv.Itoa(l.Number), "--network", network.String())))
 		}
 		if !isShared && len(addrs) > 1 {
-			ps.Warn(problem.CodeAddress, n.Name, remedy,
+			ps.AddNote(problem.Harmless("the plan tests the link before corosync relies on it"),
+				problem.CodeAddress, n.Name, remedy,
 				"link %d: no other node uses an address in this node's network (%s)", l.Number, network)
 		}
 	}
@@ -377,8 +379,7 @@ func RenumberLinks(v *view.View, moves map[netip.Addr]netip.Addr) (*node.Plan, e
 			return l.r, nil
 		}
 
-		l.r.plan.Notes.Warn(problem.CodeNeedsRestart, "", howto.Step("Run this command during a maintenance window"),
-			"corosync and all services that depend on it will be stopped on all nodes: only knet supports changing links at runtime")
+		warnOfFullRestart(&l.r.plan.Notes, v)
 		return l.r, l.planFullRestart("switch to the new addresses", wanted, nil)
 	})
 }
@@ -396,4 +397,16 @@ func (l *linkPlan) movedAddresses(moves map[netip.Addr]netip.Addr) map[node.ID]s
 		}
 	}
 	return addrs
+}
+
+// warnOfFullRestart says that new addresses need a stop of all nodes, which the admin has not asked for.
+func warnOfFullRestart(ps *problem.Problems, v *view.View) {
+	remedy := howto.Step("Run this command during a maintenance window")
+	const why = "only knet supports changing links at runtime"
+	if slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs) {
+		ps.AddHarm(problem.Outage, problem.CodeNeedsRestart, nil, "", remedy, "corosync and all resources will be stopped on all nodes: %s", why)
+		return
+	}
+	ps.AddNote(problem.Harmless("no resource or guest stops with corosync, and a stop of all nodes always asks"),
+		problem.CodeNeedsRestart, "", remedy, "corosync will be restarted on all nodes at once: %s", why)
 }

@@ -41,7 +41,8 @@ func FindManagedComment(f *corosyncconf.File) string {
 func WarnOfManagedConf(p *node.Plan, f *corosyncconf.File) {
 	comment := FindManagedComment(f)
 	if comment != "" && p.Diff != "" {
-		p.Notes.Warn(problem.CodeManaged, "", howto.Step("Make the same change in that tool's template, including the new config_version"),
+		p.Notes.AddNote(problem.Harmless("the change itself is complete; only a later run of that tool could revert it"),
+			problem.CodeManaged, "", howto.Step("Make the same change in that tool's template, including the new config_version"),
 			"corosync.conf is managed by another tool, which may revert this change on its next run (the file says %.120q)", comment)
 	}
 }

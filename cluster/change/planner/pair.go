@@ -32,8 +32,9 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 	advice.FindSpareVotes(ps, pair, problem.Error)
 	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
 	if isArmed {
-		ps.Warn(problem.CodeQuorum, "", howto.Step("Do not change corosync.conf while this operation is running"),
-			"a corosync reload would remove the temporary spare vote; if a node then loses quorum for a minute, HA will reset it")
+		ps.AddNote(problem.Harmless("the plan reloads nothing while a node has the spare vote"),
+			problem.CodeQuorum, "", howto.Step("Do not change corosync.conf while this operation is running"),
+			"the node that stays up needs a temporary spare vote for quorum and HA, and a corosync reload would remove that vote")
 	}
 
 	m := Majority{Shifts: true}
@@ -55,12 +56,15 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 		*ps = append(*ps, problem.ProblemsOf(err)...)
 	}
 
-	format := "until this operation finishes, the node can lose quorum if %s fails"
+	heavy := pair.Other(light.Name).Name
+	remedy := howto.If("To avoid this, add a quorum device first", howto.Tool("qdevice", "add", "HOST", "--prepare"))
 	if isArmed {
-		format = "until this operation finishes, the node can lose quorum and be reset by HA if %s fails"
+		ps.AddHarm(problem.Reset, problem.CodeFence, []string{heavy}, heavy, remedy,
+			"until this operation finishes, the node can lose quorum and be reset by HA if %s fails", light.Name)
+	} else {
+		ps.AddNote(problem.Harmless("as in any rolling restart, quorum is lost only if another node fails meanwhile, and no watchdog is armed"),
+			problem.CodeQuorum, heavy, remedy, "until this operation finishes, the node needs the vote of %s for quorum", light.Name)
 	}
-
-	ps.Warn(problem.CodeQuorum, pair.Other(light.Name).Name, howto.None, format, light.Name)
 	return m
 }
 

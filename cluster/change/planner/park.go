@@ -53,7 +53,7 @@ func Park(s ParkSpec, v *view.View, guests guest.Inventory) (*node.Plan, error) 
 	s.Migrate = true
 	stop := guest.NewSite(v, guests).Place(risk.Stop{Purpose: risk.Park, Nodes: spec.Nodes, Options: s.Options}, nil)
 	verdict.Check(&ps, v, stop)
-	checkReadyWithout(v, &ps, spec, nodes, risk.Park)
+	checkReadyWithout(v, &ps, spec, nodes)
 	pacemaker.CheckPark(&ps, v, nodes)
 	for _, n := range nodes {
 		checkGuestsCanLeave(&ps, v, n, stop.Guests)
@@ -113,7 +113,7 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 	for _, name := range s.Nodes {
 		switch i := v.FindNode(name); {
 		case v.FindParked(name) != nil && s.PowerOff:
-			ps.Warn(problem.CodeParked, name,
+			ps.AddUndone(problem.CodeParked, v.FindParked(name).Label(),
 				howto.If("If the node is still powered on, run this command on it", howto.Shell("systemctl poweroff")),
 				"already parked; the node will not be powered off")
 		case v.FindParked(name) != nil:
@@ -125,7 +125,7 @@ func findToPark(ps *problem.Problems, v *view.View, s ParkSpec) []*view.Node {
 			p.SetRemedy(advice.HowToReach(v, &v.Nodes[i], powerOn))
 			*ps = append(*ps, p)
 		case v.IsNewMachine(&v.Nodes[i]):
-			ps.Report(false, v.NewMachine(&v.Nodes[i]))
+			*ps = append(*ps, v.NewMachine(&v.Nodes[i]))
 		case !slices.Contains(nodes, &v.Nodes[i]):
 			nodes = append(nodes, &v.Nodes[i])
 		}

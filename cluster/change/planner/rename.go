@@ -100,7 +100,8 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey) (*node.Plan, error) {
 	isKnownToPCS := slices.ContainsFunc(v.Names(), func(name string) bool { return survey.text(name, "pcs") != "" })
 	if len(p.Steps)+len(dropName) == 0 && (!isKnownToPCS || from == r.to) {
 		if s.isFormerName(v) {
-			r.problems.Warn(problem.CodeNoSuchNode, "", howto.None,
+			r.problems.AddNote(problem.Harmless("the plan has no steps"),
+				problem.CodeNoSuchNode, "", howto.None,
 				"no node is named %s, and no references to that name need to be changed", s.Node)
 		}
 	} else {
@@ -108,7 +109,8 @@ func Rename(s RenameSpec, v *view.View, survey NameSurvey) (*node.Plan, error) {
 		p.Retires = r.formerNames()
 	}
 	if len(p.Steps) > 0 && s.isFormerName(v) {
-		r.problems.Warn(problem.CodeLeftover, "", howto.Step("If the old name belonged to a different machine, do not continue"),
+		r.problems.AddNote(problem.Harmless("the admin has given both names, no node has the old one, and the command always asks"),
+			problem.CodeLeftover, "", howto.Step("If the old name belonged to a different machine, do not continue"),
 			"assuming that %[1]s is the former name of %[2]s: everything the cluster has stored under %[1]s will be transferred to %[2]s",
 			from, r.to)
 	}
@@ -159,7 +161,7 @@ func (r *renaming) check() {
 
 	for _, parked := range view.ParkedIn(v.Conf) {
 		if r.from != r.to {
-			ps.Warn(problem.CodeLeftToDo, parked.Label(),
+			ps.AddUndone(problem.CodeLeftToDo, parked.Label(),
 				howToRenameLater(r.from, r.to),
 				"the node is parked, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
@@ -264,7 +266,8 @@ func (r *renaming) planHosts() (add, drop []node.Step) {
 	}
 
 	if len(unresolved) > 0 {
-		r.problems.Warn(problem.CodeNames, "", howto.Step("If any service needs to resolve the name, add it to DNS or /etc/hosts"),
+		r.problems.AddNote(problem.Harmless("corosync reaches the node by its ring addresses, which stay as they are"),
+			problem.CodeNames, "", howto.Step("If any service needs to resolve the name, add it to DNS or /etc/hosts"),
 			"the name %s does not resolve on %s", r.to, problem.NamesOrCount(unresolved))
 	}
 
@@ -486,7 +489,8 @@ func (r *renaming) planPacemaker() []node.Step {
 		}
 
 		edit.Undo = []node.Act{back}
-		ps.Warn(problem.CodeResource, "", howto.None,
+		ps.AddNote(problem.Harmless("the entries were written for this node, and the pause while resources move is no harm"),
+			problem.CodeResource, "", howto.If("If the entries are outdated, delete them first"),
 			"CIB entries for %s will now apply to %s, so resources may move", r.from, r.to)
 		return append([]node.Step{edit}, pacemaker.IdleSteps(v, "idle", "wait for Pacemaker to become idle", nil)...)
 	}
@@ -581,7 +585,15 @@ func (r *renaming) planDrop(fromHosts []node.Step) []node.Step {
 	return view.InPhase("remove the old name from all nodes", append([]node.Step{drop}, fromHosts...)...)
 }
 
-// warnOfNewNames warns of an edit that renames a node in corosync.conf alone, where others keep the name too.
+// isKnownToWorkloadAs reports whether Proxmox VE or Pacemaker already has this name for a node.
+func isKnownToWorkloadAs(v *view.View, n *view.Node, name string) bool {
+	if v.IsPVE() {
+		return n.Facts != nil && hosts.FirstLabel(n.Facts.Hostname) == name
+	}
+	return pacemaker.NameOf(v, n) == name
+}
+
+// warnOfNewNames adds the harm of an edit that renames a node in corosync.conf alone, where others keep the name too.
 func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Config) {
 	lost := "Pacemaker constraints and fence devices will keep the old name"
 	if v.IsPVE() {
@@ -593,8 +605,8 @@ func warnOfNewNames(v *view.View, ps *problem.Problems, wanted corosyncconf.Conf
 	for _, is := range wanted.Nodes {
 		n := v.ByID(is.ID)
 		hasBothNames := n != nil && n.Conf.Name != "" && is.Name != ""
-		if hasBothNames && is.Name != n.Conf.Name {
-			ps.Warn(problem.CodeHostname, n.Name,
+		if hasBothNames && is.Name != n.Conf.Name && !isKnownToWorkloadAs(v, n, is.Name) {
+			ps.AddHarm(problem.Outage, problem.CodeHostname, []string{n.Name}, n.Name,
 				howto.If("To change the name everywhere, use rename (this also works after the edit)",
 					howto.Tool("rename", n.Name, is.Name)),
 				"this renames the node only in corosync.conf: %s", lost)

@@ -59,7 +59,8 @@ func (r *renaming) checkResources(cib crm.Renaming) {
 	}
 
 	if len(uncertain) > 0 {
-		r.problems.Warn(problem.CodeLeftToDo, "",
+		r.problems.AddNote(problem.Harmless("no entry is known to need the name, and a resource that does not come back causes a rollback"),
+			problem.CodeLeftToDo, "",
 			howto.Step("If these entries refer to the node, put the node in standby first. Keep it in standby until you have updated the entries"),
 			"the following CIB entries may refer to %s and will not be changed: %s", r.from, problem.AndList(uncertain))
 	}

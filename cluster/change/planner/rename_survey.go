@@ -250,13 +250,19 @@ func (s NameSurvey) check(ps *problem.Problems, v *view.View, n *view.Node, from
 			strangers = append(strangers, name)
 		}
 		if v.Node(name).Facts == nil {
-			ps.Warn(problem.CodeLeftToDo, name, howToRenameLater(from, to),
+			ps.AddUndone(problem.CodeLeftToDo, name, howToRenameLater(from, to),
 				"the node is unreachable, so its /etc/hosts will not be updated and its files will not be checked for the old name")
 		}
 	}
 
-	if len(strangers) > 0 { // Proxmox VE takes that address for the node's own
-		ps.Report(!v.IsPVE(), problem.New(problem.Error, problem.CodeNames, "", howto.Step("Correct /etc/hosts or DNS, or choose a different name"),
-			"on %s, the name %s resolves to an address that does not belong to %s", problem.NamesOrCount(strangers), to, n.Name))
+	remedy := howto.Step("Correct /etc/hosts or DNS, or choose a different name")
+	const format = "on %s, the name %s resolves to an address that does not belong to %s"
+	switch {
+	case len(strangers) == 0:
+	case v.IsPVE(): // it takes that address for the node's own
+		ps.Add(problem.CodeNames, "", remedy, format, problem.NamesOrCount(strangers), to, n.Name)
+	default:
+		ps.AddNote(problem.Harmless("corosync and Pacemaker reach the node by its ring addresses, which stay as they are"),
+			problem.CodeNames, "", remedy, format, problem.NamesOrCount(strangers), to, n.Name)
 	}
 }

@@ -51,7 +51,8 @@ func (r *renaming) checkFiles() {
 	}
 
 	if len(paths) > 0 {
-		r.problems.Warn(problem.CodeLeftToDo, "", howto.Step("If these files refer to the node, edit them manually"),
+		r.problems.AddNote(problem.Harmless("no resource, mount or login depends on these files"),
+			problem.CodeLeftToDo, "", howto.Step("If these files refer to the node, edit them manually"),
 			"the following files mention %s and will not be changed: %s", problem.AndList(r.query()), problem.AndList(paths))
 	}
 }

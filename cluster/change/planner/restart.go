@@ -33,7 +33,8 @@ func Restart(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		if view.IsActive(n) {
 			chosen = append(chosen, n)
 		} else {
-			stopped.Warn(problem.CodeNoRunning, n.Name, howto.Step("To start the node, run", howto.Tool("start", n.Name)),
+			stopped.AddNote(problem.Harmless("there is nothing to restart, and the node reads the current file when it starts"),
+				problem.CodeNoRunning, n.Name, howto.Step("To start the node, run", howto.Tool("start", n.Name)),
 				"skipping this node: corosync is not running")
 		}
 	}
@@ -96,7 +97,8 @@ func checkRestartApart(ps *problem.Problems, v *view.View, nodes []*view.Node) {
 
 		others := problem.NamesOrCount(v.NamesIn(view.Partitions(v)[0]))
 		if !pacemaker.Runs(n.Facts) {
-			ps.Warn(problem.CodePartition, n.Name, findCause,
+			ps.AddNote(problem.Harmless("the node is cut off already, and runs no resources"),
+				problem.CodePartition, n.Name, findCause,
 				"the node is cut off from %s, and will not rejoin after the restart unless corosync itself is the cause", others)
 			continue
 		}

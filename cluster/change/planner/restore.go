@@ -156,8 +156,9 @@ func (r *Restoring) Restore(facts []*node.Facts) (*node.Plan, error) {
 		return nil, ps.Err()
 	}
 	if !spec.isEncrypted() {
-		ps.Warn(problem.CodeKeyUnused, "", howto.Step("Keep the old nodes powered off"),
-			"the cluster does not use an authkey, so the old nodes could join it")
+		ps.AddNote(problem.Harmless("the backup has no encryption either, and old nodes that answer are refused"),
+			problem.CodeKeyUnused, "", howto.Step("Keep the old nodes powered off"),
+			"the cluster does not use an authkey, so the old nodes cannot be locked out")
 	}
 
 	old := r.Backup.Conf.Bytes()

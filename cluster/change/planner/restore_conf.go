@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strconv"
 
+	"clusterctl/cluster/format/backupfile"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pve"
+	"clusterctl/cluster/workload/pve/pveconf"
 	"clusterctl/corosyncconf"
 	"clusterctl/internal/howto"
 )
@@ -39,7 +41,8 @@ func (r *Restoring) editConf(ps *problem.Problems, v *view.View) error {
 func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	// it may have survived, and its CIB or /etc/pve must not replace the restored one
 	for _, old := range view.ParkedIn(r.Backup.Conf) {
-		ps.Warn(problem.CodeAfterRestore, old.Label(),
+		ps.AddNote(problem.Harmless("a parked node had neither work nor a vote"),
+			problem.CodeAfterRestore, old.Label(),
 			howto.If("Reinstall the node, then add it again", howto.Tool("add", old.Label())),
 			"the node will not be restored, because it was parked")
 		view.DropParked(v.Conf, old.Label())
@@ -48,7 +51,8 @@ func (r *Restoring) editNodes(ps *problem.Problems, v *view.View) (err error) {
 	for _, old := range r.Backup.Conf.Config().Nodes {
 		n := v.ByID(old.ID)
 		if n == nil {
-			ps.Warn(problem.CodeAfterRestore, old.Label(),
+			ps.AddNote(problem.Harmless("the admin has chosen the nodes, and the votes are checked without this one"),
+				problem.CodeAfterRestore, old.Label(),
 				howto.If("Add the node once a replacement machine is available", howto.Tool("add", old.Label())),
 				"the node will not be restored, because it was not specified")
 			err = errors.Join(err, v.Conf.RemoveNode(old.ID))
@@ -88,7 +92,7 @@ func (r *Restoring) editLinks(ps *problem.Problems, v *view.View) (err error) {
 			l := linkPlan{LinkChange: LinkChange{Number: link}, v: v, conf: old}
 			err = errors.Join(err, l.writeLink(v.Conf, addrs))
 		case slices.Contains(old.Links(), link):
-			ps.Warn(problem.CodeAfterRestore, "",
+			ps.AddUndone(problem.CodeAfterRestore, "",
 				howto.If("To add the link later, run", howto.Tool("link", "add", strconv.Itoa(link), "CIDR")),
 				"link %d will not be restored: no addresses were specified, and none could be chosen unambiguously from the link's network",
 				link)
@@ -108,7 +112,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	old := r.Backup.Conf.Config()
 	device := old.Quorum.Device
 	if device != nil && !r.HasArbiter() {
-		ps.Warn(problem.CodeAfterRestore, "",
+		ps.AddUndone(problem.CodeAfterRestore, "",
 			howto.If("To add a quorum device later, run", howto.Tool("qdevice", "add", "HOST", "--prepare")),
 			"the quorum device will not be restored: it requires two or more nodes and a reachable arbiter (%s) with corosync-qnetd",
 			device.Host)
@@ -129,6 +133,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	err = errors.Join(err, unsetPath(f, "quorum.expected_votes")) // corosync counts the votes of the nodelist
 	setup := NodeSetup{pve: v.IsPVE(), disklessSBD: r.Handover.HasDisklessSBD()}
 	setup.fencingOn = r.Backup.CIB != nil && r.Backup.CIB.EnablesFencing()
+	setup.pveHA = len(pveconf.ParseEntries(string(r.Backup.Below(backupfile.PVEDir)[pveconf.HAResourcesFile]))) > 0
 	conf = f.Config()
 	switch {
 	case setup.wantsTwoNode(conf) || conf.Quorum.TwoNode && conf.CountVoters() != 2:
@@ -138,7 +143,7 @@ func (r *Restoring) editQuorum(ps *problem.Problems, v *view.View) (err error) {
 	}
 
 	if risk := setup.RiskOf(f.Config()); risk != NoVoteRisk {
-		*ps = append(*ps, risk.Warning())
+		*ps = append(*ps, risk.inPlaceOf(setup.RiskOf(old)))
 	}
 	return err
 }

@@ -17,7 +17,8 @@ import (
 
 // noteUnloaded warns of the earlier edits that a rollout activates along with its own change.
 // It refuses those that need a restart: after a reload, corosync shows some of them without
-// using them, and a node that starts later would not fit the others.
+// using them, and a node that starts later would not fit the others. For nodes that leave, that is a harm instead,
+// because a restart may have to wait for their removal.
 func (r *rollout) noteUnloaded() error {
 	v, p := r.view, r.plan
 	if len(p.Steps) == 0 {
@@ -34,11 +35,16 @@ func (r *rollout) noteUnloaded() error {
 		switch {
 		case len(u.Changes) == 0:
 		case u.IsReloadable() || p.StopsAll():
-			ps.Warn(problem.CodeConfigPending, "", howto.None,
+			ps.AddNote(problem.Harmless("the edit is the admin's own, and the plan is checked with it"),
+				problem.CodeConfigPending, "", howto.If("If you do not want that edit, revert it first"),
 				"this will also apply an earlier edit that corosync has not loaded yet (%s)", u.Describe())
+		case !u.SplitsCluster() || u.IsOnlyKey() && !p.Starts(): // only a node that starts reads the key
+			ps = append(ps, beyondReloadProblem(v, u).AsNote(problem.Harmless("the edit stays pending, and the nodes still fit each other")))
+		case len(r.leaving) > 0:
+			p := beyondReloadProblem(v, u)
+			ps.AddHarm(problem.Outage, problem.CodeConfigPending, nil, "", p.Remedy, "%s", p.Message)
 		default:
-			isHarmless := !u.SplitsCluster() || u.IsOnlyKey() && !p.Starts() // only a node that starts reads the key
-			ps.Report(r.force || isHarmless, beyondReloadProblem(v, u))
+			ps = append(ps, beyondReloadProblem(v, u))
 		}
 	}
 

@@ -118,7 +118,10 @@ func TestSeparateRefuses(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := dryrun.Separate(tt.node, tt.view())
+			p, err := dryrun.Separate(tt.node, tt.view())
+			if err == nil {
+				err = p.Harms()
+			}
 			if !slices.ContainsFunc(problem.ProblemsOf(err), func(p problem.Problem) bool { return p.Code == tt.code }) {
 				t.Errorf("no problem %s among: %v", tt.code, err)
 			}

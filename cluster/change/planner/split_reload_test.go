@@ -39,7 +39,9 @@ func TestSweepOfSplitReloads(t *testing.T) {
 					}
 					planned++
 					found := newSplitSweep(v, p, k.name == fencedHosts.name || command.asksForTwoNode).run()
-					isForeseen := p.Notes.HasCode(problem.CodeSecondQuorum, "")
+					isForeseen := slices.ContainsFunc(p.Notes, func(note problem.Problem) bool {
+						return note.Code == problem.CodeSecondQuorum && note.Harm != "second-quorum:two_node" // that is about later splits
+					})
 					mayLackSafeOrder := strings.Contains(command.line, "votes=") && len(c.settings) > 0 // other commands must need no consent
 					switch {
 					case found != "" && (!isForeseen || !mayLackSafeOrder):

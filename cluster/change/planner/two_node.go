@@ -8,6 +8,7 @@ import (
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/cluster/workload/pve/ha"
@@ -17,13 +18,13 @@ import (
 
 // This file decides for all commands what two voting nodes, or two equal halves, get.
 //
-//	on the nodes             two_node                     otherwise
-//	Pacemaker with fencing   is set, with a warning
-//	no fencing, or unknown   only on request; a warning   a warning: both nodes are needed
-//	Proxmox VE               only on request; a warning   the same
-//	sbd without a disk       is refused                   create sets auto_tie_breaker, others warn
+//	on the nodes             two_node                    otherwise
+//	Pacemaker with fencing   is set, with a note
+//	no fencing, or unknown   only on request; a harm     a note: both nodes are needed
+//	Proxmox VE               only on request; a harm     the same; a harm if HA is in use
+//	sbd without a disk       is refused                  a harm; create sets auto_tie_breaker
 //
-// It is a harm to shrink to a pair in which HA or sbd would reset the survivor of a failure.
+// Votes with which one failure causes a split brain or a reset are a harm, unless the cluster has that risk already.
 // A reload cannot switch auto_tie_breaker on: corosync reads it only when it starts.
 
 // NodeSetup is what runs on the voting nodes, as far as it matters when they lose each other.
@@ -156,7 +157,7 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 	return NoVoteRisk
 }
 
-// Warning describes the risk. Its remedy is for a cluster that has the risk already.
+// Warning describes the risk as a finding. Its remedy is for a cluster that has the risk already. Plans use inPlaceOf.
 func (r VoteRisk) Warning() problem.Problem {
 	code := problem.CodeTwoNode
 	remedy := howto.Join(pacemaker.AddDevice, pacemaker.SetTieBreaker)
@@ -191,32 +192,61 @@ func (r VoteRisk) Warning() problem.Problem {
 	return problem.New(problem.Warning, code, "", remedy, "%s", message)
 }
 
-// checkFoundingVotes warns of what one failure does to a new cluster, or refuses it.
+// resetLevel orders the risks by how many of the possible failures end in a reset. It is 0 if none does.
+func (r VoteRisk) resetLevel() int {
+	switch r {
+	case RiskHalvesReset:
+		return 1
+	case RiskWinnerNeeded:
+		return 2
+	case RiskHAReset, RiskLastReset, RiskTwoNodeReset:
+		return 3
+	case NoVoteRisk, RiskSplitBrain, RiskGuestsTwice, RiskBothNeeded:
+	}
+	return 0
+}
+
+// inPlaceOf returns the problem of a plan that brings about the risk in a cluster whose present risk is another, or none.
+func (r VoteRisk) inPlaceOf(present VoteRisk) problem.Problem {
+	p := r.Warning()
+	switch {
+	case r == RiskBothNeeded:
+		return p.AsNote(problem.Harmless("the admin has asked for two nodes, and nothing resets or runs twice when one of them fails"))
+	case r == present || r.resetLevel() > 0 && r.resetLevel() <= present.resetLevel():
+		p.Message += "; the cluster already has this risk"
+		return p.AsNote(problem.Harmless("the risk is no greater than without the command"))
+	case r == RiskHAReset:
+		return problem.New(problem.Warning, problem.CodeTwoNode, "", p.Remedy, "%s", p.Message).AsHarm(problem.Reset)
+	case r.resetLevel() > 0:
+		return problem.New(problem.Warning, problem.CodeTwoNode, "", p.Remedy, "%s", p.Message).AsHarm(problem.Reset, risk.DisklessSBD)
+	}
+	return problem.New(problem.Warning, problem.CodeSecondQuorum, "", p.Remedy, "%s", p.Message).AsHarm(problem.SecondQuorum, "two_node")
+}
+
+// checkFoundingVotes reports what one failure does to a new cluster, or refuses it.
 func (s CreateSpec) checkFoundingVotes(ps *problem.Problems, facts []*node.Facts, conf corosyncconf.Config) {
-	setup := setupOf(facts)
-	setup.fencingOn = false // Pacemaker begins with an empty configuration, without fence devices
-	switch risk := setup.RiskOf(conf); risk {
-	case NoVoteRisk:
-	case RiskBothNeeded:
-		if s.TwoNode != "no" || setup.pve { // apply asks for this if a quorum device follows
-			*ps = append(*ps, risk.Warning())
-		}
-	case RiskTwoNodeReset:
+	setup := s.founderSetup(facts)
+	switch r := setup.RiskOf(conf); {
+	case r == NoVoteRisk && conf.Quorum.TwoNode && lacksTieBreaker(conf) && conf.CountVoters() == 2:
+		ps.AddNote(problem.Harmless("a new CIB has fencing enabled, so Pacemaker starts no resource until it can fence"),
+			problem.CodeTwoNode, "", RiskSplitBrain.Warning().Remedy, "two_node relies on fencing, and the new cluster has no fence devices yet")
+	case r == NoVoteRisk:
+	case r == RiskBothNeeded && s.TwoNode == "no" && !setup.pve: // apply asks for this if a quorum device follows
+	case r == RiskTwoNodeReset:
 		ps.Add(problem.CodeTwoNode, "", howto.Step("Omit --two-node yes so that the cluster uses auto_tie_breaker instead"),
-			"%s", risk.Warning().Message)
+			"%s", r.Warning().Message)
 	default:
-		*ps = append(*ps, risk.Warning())
+		*ps = append(*ps, r.inPlaceOf(NoVoteRisk))
 	}
 }
 
 // newVotes are the votes and voting rules that a change gives to a cluster that exists.
 type newVotes struct {
-	view     *view.View
-	after    corosyncconf.Config
-	joining  []*node.Facts
-	force    bool
-	restarts bool // the change stops and starts all nodes
-	parks    bool // the change parks nodes, so --force overrides no risk
+	view            *view.View
+	after           corosyncconf.Config
+	joining         []*node.Facts
+	restarts        bool // the change stops and starts all nodes
+	restoresTwoNode bool // a parked node returns to the pair that had two_node
 }
 
 // runningVotes returns the cluster's configuration with the voting rules that are in force. The
@@ -253,7 +283,7 @@ func (c newVotes) check(ps *problem.Problems) {
 
 	addsSecondVoter := votersBefore == 1 && votersAfter > 1 && len(c.joining) > 0
 	if setup.disklessSBD && addsSecondVoter {
-		ps.Warn(problem.CodeTwoNode, "", howto.None,
+		ps.AddHarm(problem.Reset, problem.CodeTwoNode, []string{risk.DisklessSBD}, "", howto.None,
 			"if the second node fails while it is being added, or the operation is rolled back, diskless sbd may reset the first node")
 	}
 	if len(before.Nodes) != len(c.after.Nodes) && refusesOddVotes(c.after) {
@@ -275,20 +305,41 @@ func (c newVotes) check(ps *problem.Problems) {
 		return
 	}
 
-	isUnchanged := risk == VoterSetup(c.view, before).RiskOf(before) && votersBefore == votersAfter
-	if isUnchanged {
+	present := VoterSetup(c.view, before).RiskOf(before)
+	if risk == present && votersBefore == votersAfter {
 		return
 	}
-
-	*ps = append(*ps, c.problemOf(risk, setup, before))
+	if risk.resetLevel() > 0 && c.dropsOnlyAbsentVotes(before) || risk.resetLevel() == 0 && c.restoresTwoNode {
+		present = risk
+	}
+	*ps = append(*ps, c.problemOf(risk, present, setup, before))
 }
 
-// problemOf returns the warning or the harm of a new risk, or the error if the risk is not acceptable.
-func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, before corosyncconf.Config) problem.Problem {
-	p := risk.Warning()
+// dropsOnlyAbsentVotes reports whether the change merely takes away votes that nobody casts now, such as those of a dead
+// node or arbiter. No failure can then cost quorum that would not cost it already.
+func (c newVotes) dropsOnlyAbsentVotes(before corosyncconf.Config) bool {
+	was, is := before.Quorum, c.after.Quorum
+	hasSameRules := was.TwoNode == is.TwoNode && was.AutoTieBreaker == is.AutoTieBreaker
+	deviceVoters, _ := c.view.CountDeviceVoters()
+	losesDeviceVote := is.Device == nil && deviceVoters > 0
+	if !hasSameRules || losesDeviceVote || len(view.Partitions(c.view)) == 0 || c.after.ExpectedVotes() >= before.ExpectedVotes() {
+		return false
+	}
+
+	votesBefore, votesAfter := votesByID(before), votesByID(c.after)
+	return !slices.ContainsFunc(slices.Concat(before.Nodes, c.after.Nodes), func(n corosyncconf.Node) bool {
+		return votesAfter[n.ID] > votesBefore[n.ID] || votesAfter[n.ID] < votesBefore[n.ID] && c.view.CountsMember(n.ID)
+	})
+}
+
+// problemOf returns the note or the harm of a new risk, or the error if the risk is not acceptable.
+func (c newVotes) problemOf(risk, present VoteRisk, setup NodeSetup, before corosyncconf.Config) problem.Problem {
+	p := risk.inPlaceOf(present)
+	refusal := func(remedy howto.Remedy) problem.Problem {
+		return problem.New(problem.Error, problem.CodeTwoNode, "", remedy, "%s", risk.Warning().Message)
+	}
 	isRemoval := len(c.after.Nodes) < len(before.Nodes)
 	losesDevice := before.Quorum.Device != nil && c.after.Quorum.Device == nil
-	shrinks := losesDevice || c.after.CountVoters() < before.CountVoters()
 	survivor, missing := LoneSurvivor(c.view, c.after)
 	disableTwoNode := howto.Step("First disable two_node", pacemaker.UnsetTwoNode)
 	beforeRemoval := howto.Join(
@@ -297,39 +348,27 @@ func (c newVotes) problemOf(risk VoteRisk, setup NodeSetup, before corosyncconf.
 	)
 
 	switch {
-	case risk == RiskLastReset && c.parks:
-		p.Severity = problem.Error
-		p.SetRemedy(beforeRemoval)
-	case risk == RiskLastReset && isRemoval && c.force: // --force is consent to this
-	case risk == RiskLastReset && isRemoval:
-		p.SetRemedy(beforeRemoval)
-		p = p.AsHarm(problem.Reset)
-	case shrinks && slices.Contains([]VoteRisk{RiskHAReset, RiskLastReset, RiskWinnerNeeded}, risk):
-		p = p.AsHarm(problem.Reset)
+	case risk == RiskLastReset && isRemoval && p.Harm != "":
+		return p.With(beforeRemoval)
 	case risk == RiskTwoNodeReset && survivor == nil && isRemoval:
-		p.Severity = problem.Error
-		p.SetRemedy(howto.Join(disableTwoNode, beforeRemoval))
+		return refusal(howto.Join(disableTwoNode, beforeRemoval))
 	case risk == RiskTwoNodeReset && survivor == nil && c.view.Conf.Config().Quorum.TwoNode:
-		p.Severity = problem.Error
-		p.SetRemedy(howto.Join(disableTwoNode, p.Remedy))
+		return refusal(howto.Join(disableTwoNode, p.Remedy))
 	case risk == RiskTwoNodeReset && survivor == nil:
-		p.Severity = problem.Error
-		p.SetRemedy(howto.Join(howto.Step("Leave two_node disabled"), p.Remedy))
+		return refusal(howto.Join(howto.Step("Leave two_node disabled"), p.Remedy))
 	case risk == RiskTwoNodeReset && hasSeenMember(survivor.Facts.Runtime, missing.ID):
-		p.Severity = problem.Error
-		p.Message = fmt.Sprintf("%s needs two_node to be quorate on its own, but diskless sbd would then reset it immediately", survivor.Name)
-		p.SetRemedy(howto.Join(
+		return problem.New(problem.Error, problem.CodeTwoNode, "", howto.Join(
 			howto.Step(fmt.Sprintf("Bring %s back online", missing.Label())),
 			howto.OrIf(fmt.Sprintf("If %s has failed permanently, restart sbd as follows (this stops all resources)", missing.Label())),
 			howto.Step("First stop the cluster services on "+survivor.Name, howto.On(survivor.Name, "systemctl stop pacemaker corosync")),
 			howto.Step("Then start them again, and retry the original command", howto.Tool("start", survivor.Name)),
-		))
-	case survivor != nil && !setup.allowsTwoNode() && c.after.Quorum.TwoNode:
-		p.SetRemedy(WhileAlone(c.view, survivor, missing))
-		if losesDevice { // nobody has asked for two_node, and it outlasts the absence of the other node
-			p.Code = problem.CodeSecondQuorum
-			p = p.AsHarm(problem.SecondQuorum, missing.Label())
-		}
+		), "%s needs two_node to be quorate on its own, but diskless sbd would then reset it immediately", survivor.Name)
+	case survivor == nil || setup.allowsTwoNode() || !c.after.Quorum.TwoNode:
+	case losesDevice: // nobody has asked for two_node, and it outlasts the absence of the other node
+		return problem.New(problem.Warning, problem.CodeSecondQuorum, "", WhileAlone(c.view, survivor, missing), "%s", risk.Warning().Message).
+			AsHarm(problem.SecondQuorum, missing.Label())
+	default:
+		return p.With(WhileAlone(c.view, survivor, missing))
 	}
 	return p
 }
@@ -370,14 +409,13 @@ func hasSeenMember(rt *node.Runtime, id node.ID) bool {
 // checkVotes adds the risks of the new votes to a finished plan. The error is Problems.
 func (r *rollout) checkVotes() error {
 	var ps problem.Problems
-	parked := len(view.ParkedIn(r.conf))
 	votes := newVotes{
 		view:     r.view,
 		after:    r.conf.Config(),
 		joining:  r.joining,
-		force:    r.force,
 		restarts: r.plan.StopsAll(),
-		parks:    parked > 0 && parked > len(view.ParkedIn(r.view.Conf)),
+
+		restoresTwoNode: r.returnsToTwoNode(r.conf.Config()),
 	}
 	votes.check(&ps)
 	r.plan.Notes = append(r.plan.Notes, ps...)
@@ -407,8 +445,13 @@ func (r *rollout) dropsTwoNode(conf corosyncconf.Config) bool {
 // hadTwoNode reports whether the cluster had two_node before the plan, or until a voter of conf was parked. The latter does not
 // count beside diskless sbd, which refuses the setting.
 func (r *rollout) hadTwoNode(conf corosyncconf.Config) bool {
-	returnsToPair := func(e view.ParkedEntry) bool { return e.HadTwoNode && view.HasNodeID(conf.Nodes, e.ID) }
-	return r.view.Conf.Config().Quorum.TwoNode || slices.ContainsFunc(view.ParkedIn(r.view.Conf), returnsToPair) && !r.setupAfter(conf).disklessSBD
+	return r.view.Conf.Config().Quorum.TwoNode || r.returnsToTwoNode(conf) && !r.setupAfter(conf).disklessSBD
+}
+
+// returnsToTwoNode reports whether conf lists a node again that was parked while the cluster had two_node.
+func (r *rollout) returnsToTwoNode(conf corosyncconf.Config) bool {
+	returns := func(e view.ParkedEntry) bool { return e.HadTwoNode && view.HasNodeID(conf.Nodes, e.ID) }
+	return slices.ContainsFunc(view.ParkedIn(r.view.Conf), returns)
 }
 
 // thenEndSpareVote appends the removal of a leftover spare vote to the steps of a start, if both nodes are members by then.

@@ -153,6 +153,7 @@ var riskWords = [][2]string{
 	{"and no fencing", "split brain"}, {"same guests", "guests twice"}, {"whenever either node is offline", "both needed"},
 	{"resets the surviving node", "reset"}, {"would then reset it immediately", "reset now"}, {"resets the other one", "winner needed"},
 	{"equal halves", "halves"}, {"may reset the first node", "meanwhile"}, {"fence each other", "race"},
+	{"no fence devices yet", "no devices yet"},
 }
 
 // risksIn names the risks that problems speak of.
@@ -200,28 +201,30 @@ func outcomeOf(t *testing.T, p *node.Plan, err error) string {
 }
 
 func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
-	const warned, race, silent = "two_node, split brain", "two_node, race", "two_node"
-	const both, reset = "none, both needed", "none, reset, needs two-node"
-	const alone, aloneOnPVE = warned + ", needs second-quorum:n2", "two_node, guests twice, needs second-quorum:n2"
+	const twoNode, race, silent = ", needs second-quorum:two_node", "two_node, race", "two_node"
+	const warned, twice, fresh = "two_node, split brain" + twoNode, "two_node, guests twice" + twoNode, "two_node, no devices yet"
+	const sbd = ", needs two-node:sbd"
+	const both, reset, winner = "none, both needed", "none, reset" + sbd, "auto_tie_breaker, winner needed" + sbd
+	const alone, aloneOnPVE = "two_node, split brain, needs second-quorum:n2", "two_node, guests twice, needs second-quorum:n2"
 	n3 := []string{"n3"}
 	tests := []struct {
 		command                         string
 		plan                            planOn
 		unfenced, fenced, diskless, pve string
 	}{
-		{"create", creating("auto", "n1", "n2"), both, warned, "auto_tie_breaker, winner needed", both},
-		{"create --two-node yes", creating("yes", "n1", "n2"), warned, warned, "refused: reset", "two_node, guests twice"},
-		{"create --two-node no", creating("no", "n1", "n2"), "none", "none", "auto_tie_breaker, winner needed", both},
+		{"create", creating("auto", "n1", "n2"), both, fresh, winner, both},
+		{"create --two-node yes", creating("yes", "n1", "n2"), warned, fresh, "refused: reset", twice},
+		{"create --two-node no", creating("no", "n1", "n2"), "none", "none", winner, both},
 		{"create of three", creating("auto", "n1", "n2", "n3"), "none", "none", "none", "none"},
 		{"create of four", creating("auto", "n1", "n2", "n3", "n4"), "none", "none", "auto_tie_breaker", "none"},
-		{"add, join", addingTo(1), both, race, "none, meanwhile, reset", both},
+		{"add, join", addingTo(1), both, race, "none, meanwhile, reset" + sbd + sbd, both},
 		{"add of a third", addingTo(2), "none", "none", "none", "none"},
-		{"add of a fourth", addingTo(3), "none", "none", "none, halves", "none"},
+		{"add of a fourth", addingTo(3), "none", "none", "none, halves" + sbd, "none"},
 		{"delnode", deletingFrom(3, planner.DeleteSpec{Nodes: n3}), both, race, reset, both},
 		{"delnode of two", deletingFrom(4, planner.DeleteSpec{Nodes: []string{"n3", "n4"}}), both, race, reset, both},
-		{"delnode --offline", deletingFrom(3, planner.DeleteSpec{Nodes: n3, Offline: true}), both, race, reset, both},
-		{"delnode --force", deletingFrom(3, planner.DeleteSpec{Nodes: n3, Force: true}), both, race, "none, reset", both},
-		{"delnode of a fifth", deletingFrom(5, planner.DeleteSpec{Nodes: []string{"n5"}}), "none", "none", "none, halves", "none"},
+		{"delnode --offline", deletingFrom(3, planner.DeleteSpec{Nodes: n3, Offline: true}), both, race, "none, reset", both},
+		{"delnode --force", deletingFrom(3, planner.DeleteSpec{Nodes: n3, Force: true}), both, race, reset, both},
+		{"delnode of a fifth", deletingFrom(5, planner.DeleteSpec{Nodes: []string{"n5"}}), "none", "none", "none, halves" + sbd, "none"},
 		{"separate", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			return dryrun.Separate("n3", k.on(k.world(t, 3, 3).View(t), "n3"))
 		}, both, race, reset, both},
@@ -230,19 +233,19 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 		{"qdevice remove --host-gone", removingDevice(true, "n2"), alone, race, "refused: reset now", aloneOnPVE},
 		{"conf set two_node", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			return dryrun.ChangeConf(twoNodeTo(true), k.on(pair(t, k, false).View(t)))
-		}, warned, race, "refused: reset", "two_node, guests twice"},
+		}, warned, race, "refused: reset", twice},
 		{"conf unset two_node", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			return dryrun.ChangeConf(twoNodeTo(false), k.on(pair(t, k, true).View(t)))
 		}, both, both, "none, reset", both},
 		{"conf edit, conf restore", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			v := k.on(pair(t, k, false).View(t))
 			return dryrun.ChangeConf(planner.ConfSpec{What: "edit", Text: fileWithTwoNode(t, v).Bytes()}, v)
-		}, warned, race, "refused: reset", "two_node, guests twice"},
+		}, warned, race, "refused: reset", twice},
 		{"conf sync --from", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			w := pair(t, k, false)
 			w.Machine("n1").SetFile(node.ConfPath, string(fileWithTwoNode(t, w.View(t)).Bytes()))
 			return dryrun.SyncConf(planner.SyncSpec{From: "n1"}, k.on(w.View(t)), clustertest.Key)
-		}, warned, race, "refused: reset", "two_node, guests twice"},
+		}, warned, race, "refused: reset", twice},
 		{"conf set of no votes", func(t *testing.T, k hostKind) (*node.Plan, error) {
 			s := planner.ConfSpec{What: "set votes", Edit: func(f *corosyncconf.File) error { return f.SetNodeVotes(3, 0) }}
 			return dryrun.ChangeConf(s, k.on(k.world(t, 3, 3).View(t)))
@@ -261,7 +264,7 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 			{fencedHosts, tt.fenced}, {diskHosts, tt.fenced},
 			{disklessHosts, tt.diskless}, {stoppedSBDHosts, tt.diskless}, {pveHosts, tt.pve},
 		} {
-			if tt.command == "create" && on.kind.name == unfencedHosts.name { // fencing is enabled in a new CIB
+			if strings.HasPrefix(tt.command, "create") && on.kind.name == unfencedHosts.name { // fencing is enabled in a new CIB
 				on.want = tt.fenced
 			}
 			t.Run(tt.command+"/"+on.kind.name, func(t *testing.T) {
@@ -274,12 +277,12 @@ func TestEveryWayToTwoVotersIsSafeOrWarns(t *testing.T) {
 	}
 }
 
-func TestShrinkingToAPairWithHANeedsConsent(t *testing.T) {
+func TestEveryWayToAPairWithHANeedsConsent(t *testing.T) {
 	for name, plan := range map[string]planOn{
 		"add": addingTo(1), "delnode": deletingFrom(3, planner.DeleteSpec{Nodes: []string{"n3"}}), "qdevice remove": removingDevice(false),
 	} {
 		p, err := plan(t, haHosts)
-		if got := outcomeOf(t, p, err); !strings.Contains(got, "reset") || strings.Contains(got, "needs two-node") == (name == "add") {
+		if got := outcomeOf(t, p, err); !strings.Contains(got, "reset") || !strings.HasSuffix(got, "needs two-node") {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
@@ -318,7 +321,7 @@ func TestTheWaysToTwoNodesBesideDisklessSBD(t *testing.T) {
 	t.Run("auto_tie_breaker", func(t *testing.T) {
 		w := clustertest.Running(t, 3, 3, tieBreaker)
 		p, err := dryrun.Delete(n3, disklessHosts.on(w.View(t), "n3"))
-		if got := outcomeOf(t, p, err); got != "auto_tie_breaker, winner needed, needs two-node" {
+		if got := outcomeOf(t, p, err); got != "auto_tie_breaker, winner needed, needs two-node:sbd" {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -476,7 +479,7 @@ func TestATwoNodeThatWasNeverLoadedCountsAsNew(t *testing.T) {
 	for _, tt := range []struct {
 		kind hostKind
 		want string
-	}{{disklessHosts, "refused: reset"}, {pveHosts, "two_node, guests twice"}} {
+	}{{disklessHosts, "refused: reset"}, {pveHosts, "two_node, guests twice, needs second-quorum:two_node"}} {
 		w := pair(t, tt.kind, false)
 		w.WriteConf(string(fileWithTwoNode(t, w.View(t)).Bytes()), "n1", "n2")
 		v := w.View(t)
@@ -503,7 +506,7 @@ func TestDelnodeDoesNotRelyOnATieBreakerThatWasOnlyReloaded(t *testing.T) {
 	}
 	w.Machine("n1").Reload()
 	p, err := dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3", "n4"}}, disklessHosts.on(w.View(t), "n3", "n4"))
-	if got := outcomeOf(t, p, err); got != "auto_tie_breaker, reset, needs two-node" {
+	if got := outcomeOf(t, p, err); got != "auto_tie_breaker, reset, needs two-node:sbd" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -537,7 +540,7 @@ func TestASurvivorWithMostVotesGetsNoTwoNode(t *testing.T) {
 	}
 	w.Lose("n2")
 	p, err := dryrun.RemoveDevice(false, disklessHosts.on(w.View(t)))
-	if got := outcomeOf(t, p, err); got != "none, reset, needs two-node" {
+	if got := outcomeOf(t, p, err); got != "none, reset, needs two-node:sbd" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"clusterctl/ssh"
 )
 
-// mostSubjects is how many subjects of one code AcceptFlag lists. For more, it offers the code.
+// mostSubjects is how many subjects of one code AcceptFlag lists. For more, it offers the code, unless that
+// stands for several kinds of harm: a script would then accept kinds that nobody has seen.
 const mostSubjects = 5
 
 // OfferAccept returns a remedy that ends with the --accept for some words, ready to paste into a shell.
@@ -32,7 +33,7 @@ func AcceptFlag(words []string) string {
 	}
 	var offered []string
 	for _, word := range words {
-		if code, _, _ := strings.Cut(word, ":"); subjects[code] > mostSubjects {
+		if code, _, _ := strings.Cut(word, ":"); subjects[code] > mostSubjects && len(problem.Code(code).HarmKinds()) <= 1 {
 			word = code
 		}
 		offered = lists.AppendNew(offered, word)
@@ -105,7 +106,8 @@ func (l *Accepted) Unused() problem.Problems {
 	var ps problem.Problems
 	for _, word := range l.words {
 		if !l.used[word] {
-			ps.Warn(problem.CodeNotNeeded, "", howto.Step("Check the spelling, or omit the option"),
+			ps.AddNote(problem.Harmless("a word that covers nothing accepts nothing"),
+				problem.CodeNotNeeded, "", howto.Step("Check the spelling, or omit the option"),
 				"--accept %s does not match any reported risk", ssh.Quote(word))
 		}
 	}

@@ -86,13 +86,14 @@ func WarnOfPowerOff(ps *problem.Problems, name string, h Host) {
 		remedy := howto.Join(
 			howto.If("To prevent rebalancing, set noout from a Ceph admin node", howto.Manual("ceph osd set-group noout "+osds)),
 			howto.If("When the node is back, clear the flag", howto.Manual("ceph osd unset-group noout "+osds)))
-		ps.Warn(problem.CodeCeph, name, remedy,
+		ps.AddNote(problem.Harmless("a rebalance restores redundancy, and Ceph keeps serving its clients meanwhile"),
+			problem.CodeCeph, name, remedy,
 			"Ceph will rebalance the data on this node's OSDs if it stays off longer than mon_osd_down_out_interval (default: 10 minutes)")
 	}
 }
 
-// CheckRemoval refuses to remove a node of Proxmox VE that has daemons, unless force is set. Their ceph.conf is in /etc/pve.
-func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
+// CheckRemoval adds the harm of removing a node of Proxmox VE that has daemons. Their ceph.conf is in /etc/pve.
+func CheckRemoval(ps *problem.Problems, name string, h Host, _ bool) {
 	if !h.HasDaemons() {
 		return
 	}
@@ -107,19 +108,16 @@ func CheckRemoval(ps *problem.Problems, name string, h Host, force bool) {
 		steps = append(steps, howto.Step("On the node, destroy the daemon "+daemon, howto.Shell("pveceph "+kind+" destroy "+id)))
 	}
 	steps = append(steps, howto.Step("On the node, destroy the Ceph manager if there is one", howto.Shell("pveceph mgr destroy ID")))
-	if !force {
-		steps = append(steps, howto.Or("Alternatively, remove the node and leave the daemons running",
-			howto.Tool("delnode", "--force", name)))
-	}
-	ps.Report(force, problem.New(problem.Error, problem.CodeCeph, name, howto.Join(steps...),
+	ps.AddHarm(problem.Outage, problem.CodeCeph, []string{name}, name, howto.Join(steps...),
 		"these Ceph daemons would keep running on the node, but the cluster would no longer update their ceph.conf: %s",
-		problem.AndList(h.Daemons)))
+		problem.AndList(h.Daemons))
 }
 
 // WarnOfDestroy is CheckRemoval for the end of the whole cluster.
 func WarnOfDestroy(ps *problem.Problems, name string, h Host) {
 	if h.HasDaemons() {
-		ps.Warn(problem.CodeCeph, name, howto.Step("From now on, edit /etc/pve/ceph.conf on each node separately"),
+		ps.AddNote(problem.Harmless("destroy is asked to end all sharing, and each node keeps its copy of the files"),
+			problem.CodeCeph, name, howto.Step("From now on, edit /etc/pve/ceph.conf on each node separately"),
 			"Ceph will keep running on this node (%s), but its configuration and keys will no longer be shared between the nodes",
 			problem.AndList(h.Daemons))
 	}

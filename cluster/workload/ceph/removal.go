@@ -24,7 +24,8 @@ func WarnOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, node
 		answers := readForRemoval(ctx, reached, nodes)
 		for _, name := range reached {
 			if h := ParseHost(answers[name]); h.HasDaemons() {
-				ps.Warn(problem.CodeCeph, name, howToRetire(v, h, true), "these Ceph daemons will keep running on the node: %s",
+				ps.AddNote(problem.Harmless("without Proxmox VE, Ceph does not depend on corosync"),
+					problem.CodeCeph, name, howToRetire(v, h, true), "these Ceph daemons will keep running on the node: %s",
 					problem.AndList(h.Daemons))
 			}
 		}
@@ -36,10 +37,12 @@ func WarnOfRemoval(ctx context.Context, ps *problem.Problems, v *view.View, node
 	hosts, fault := findHosts(v.Names(), readForRemoval(ctx, v.Names(), nodes, "all"))
 	for _, name := range offline {
 		if h := hosts.find(name); h.HasDaemons() {
-			ps.Warn(problem.CodeCeph, name, howToRetire(v, h, false), "Ceph still expects these daemons on the node: %s",
+			ps.AddNote(problem.Harmless("the node is dead, so Ceph already does without these daemons"),
+				problem.CodeCeph, name, howToRetire(v, h, false), "Ceph still expects these daemons on the node: %s",
 				problem.AndList(h.Daemons))
 		} else if fault != "" {
-			ps.Warn(problem.CodeCeph, name, howto.If("When Ceph responds, list the daemons of each host", howto.Manual("ceph node ls")),
+			ps.AddNote(problem.Harmless("the node is dead, so Ceph already does without any daemons that it had"),
+				problem.CodeCeph, name, howto.If("When Ceph responds, list the daemons of each host", howto.Manual("ceph node ls")),
 				"cannot check whether the node has Ceph daemons: %s", fault)
 		}
 	}

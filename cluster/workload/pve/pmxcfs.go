@@ -73,7 +73,8 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	}
 	for _, n := range v.Nodes {
 		if n.Facts != nil && n.Facts.HasLonePmxcfs() {
-			p.Notes.Warn(problem.CodePmxcfs, n.Name, howto.Step("To diagnose the problem, run", howto.Tool("doctor")),
+			p.Notes.AddNote(problem.Harmless("the node is in this state already, and gets the members' /etc/pve when its pmxcfs rejoins"),
+				problem.CodePmxcfs, n.Name, howto.Step("To diagnose the problem, run", howto.Tool("doctor")),
 				"pmxcfs is not connected to the cluster, so the node does not receive changes to /etc/pve")
 		}
 	}
@@ -82,7 +83,7 @@ func SyncConf(v *view.View, p *node.Plan, conf *corosyncconf.File) {
 	case v.IsQuorate() && !slices.ContainsFunc(view.Partitions(v)[0].Seen, func(n *view.Node) bool { return differs(n.Facts) }):
 		// The other nodes get the members' file when they join.
 	case !v.IsQuorate():
-		p.Notes.Warn(problem.CodePmxcfs, "",
+		p.Notes.AddUndone(problem.CodePmxcfs, "",
 			howto.If("Once quorum is restored, synchronize the configuration", howto.Tool("conf", "sync")),
 			"/etc/pve contains a different corosync.conf, which cannot be updated without quorum")
 	default:
@@ -154,7 +155,8 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 	}
 	if j.Dissolves(f) {
 		if j.KeepsGuests { // otherwise checkNoGuests refuses the node
-			ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
+			ps.AddNote(problem.Harmless("that cluster has no other node, and --keep-guests brings its guests along"),
+				problem.CodeOtherCluster, f.Node, howto.None,
 				"cluster %s, which has only this node, will be dissolved", f.Conf.ClusterName())
 		}
 		return
@@ -175,7 +177,8 @@ func checkDatabase(j *view.Joining, ps *problem.Problems, f *node.Facts) {
 			howto.If("If that cluster is no longer needed, stop corosync on the node", howto.Shell("systemctl stop corosync")),
 			"the node is running its own Proxmox VE cluster, which has quorum")
 	case j.Force:
-		ps.Warn(problem.CodeOtherCluster, f.Node, howto.None,
+		ps.AddNote(problem.Harmless("--force asks for this, guests have their own check, and the database is kept"),
+			problem.CodeOtherCluster, f.Node, howto.None,
 			"the node's /etc/pve will be replaced with the cluster's; the old database will be saved in /var/lib/pve-cluster/backup")
 	}
 }
@@ -198,7 +201,7 @@ func ExplainRefusedLogin(p *problem.Problem, plan *node.Plan) {
 // WarnOfDisable warns that corosync starts at boot on a node of Proxmox VE, even if it is disabled.
 func WarnOfDisable(ps *problem.Problems, n *view.Node) {
 	if n.Facts.PVE != nil {
-		ps.Warn(problem.CodeDisabled, n.Name,
+		ps.AddUndone(problem.CodeDisabled, n.Name,
 			howto.If("To take the node out of the cluster until its next boot, run", howto.Tool("stop", n.Name)),
 			"corosync will still start at boot, because pve-cluster.service starts it on Proxmox VE")
 	}
@@ -283,7 +286,8 @@ func warnOfLostKeys(ps *problem.Problems, f, member *node.Facts) {
 	}
 	if n := len(lost); n > 0 {
 		noun := text.SingularOrPlural(n, "the SSH key", "the SSH keys")
-		ps.Warn(problem.CodeLogin, f.Node,
+		ps.AddNote(problem.Harmless("the cluster's keys work on the node afterwards, and the old ones are in the saved database"),
+			problem.CodeLogin, f.Node,
 			howto.Join(
 				howto.Step(fmt.Sprintf("Before the node joins, add %s to /etc/pve/%s on %s", noun, node.PVEAuthorizedKeys, member.Node)),
 				howto.Or(fmt.Sprintf("To grant access to this node only, add %s to its /root/.ssh/authorized_keys2 instead", noun))),

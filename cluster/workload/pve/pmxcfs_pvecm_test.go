@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/cluster/change/planner"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/workload/pve/ha"
 	"clusterctl/test/clustertest"
@@ -41,17 +40,6 @@ func TestDoctorFindsGuestsOfAnHAThatIsDisabledEverywhere(t *testing.T) {
 	}
 	if got := clustertest.Describe(clustertest.Diagnose(v)); !strings.Contains(got, "HA is disabled and is not protecting vm:102") {
 		t.Error(got)
-	}
-}
-
-func TestPurgeSaysThatHARemembersTheNode(t *testing.T) {
-	for status, want := range map[string]bool{recordedStarted: true, "": false} {
-		w := worldWithHA(t, status, "")
-		w.Machine("n1").SetShared("nodes/n3/lrm_status", "{}")
-		got := describePlan(dryrun.Delete(planner.DeleteSpec{Nodes: []string{"n3"}, Purge: true}, w.View(t)))
-		if strings.Contains(got, "HA will forget the node after an hour") != want {
-			t.Errorf("with %q: %s", status, got)
-		}
 	}
 }
 

@@ -388,21 +388,15 @@ func (l *Leftovers) removeLines(file, node, what string, out func(string) bool) 
 	l.files[file] = kept.String()
 }
 
-// WarnOfRemains warns of everything that stays. Without purge, that is
-// everything.
+// WarnOfRemains names everything that stays. Without purge, that is everything. With it, the purge is incomplete.
 func (l *Leftovers) WarnOfRemains(ps *problem.Problems, purge bool) {
 	for _, f := range l.found {
-		if f.what == "" || !purge {
-			ps.Warn(problem.CodeLeftover, f.node, f.remedy, "%s", f.message)
-		}
-	}
-	for _, name := range l.names {
-		if !purge || l.ha.Nodes[name].State == "" {
-			continue
-		}
-		if guests, hasHome := l.pve.Homes[name]; hasHome && len(guests) == 0 {
-			ps.Warn(problem.CodeLeftover, name, howto.None,
-				"HA will forget the node after an hour; until then, the HA master logs harmless errors about the node's lrm_status")
+		switch {
+		case !purge:
+			ps.AddNote(problem.Harmless("the entry stays as it is, and only --purge asks for its removal"),
+				problem.CodeLeftover, f.node, f.remedy, "%s", f.message)
+		case f.what == "":
+			ps.AddUndone(problem.CodeLeftover, f.node, f.remedy, "%s", f.message)
 		}
 	}
 }

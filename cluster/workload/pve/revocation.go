@@ -113,8 +113,8 @@ func warnOfSharedKey(ps *problem.Problems, name string) {
 }
 
 // PlanRevocation returns the step that ends the root access of leaving nodes to the cluster. Where it cannot, it adds a harm
-// to the plan's notes. isQuorate says whether the cluster has quorum without the nodes, and force accepts that it has none.
-func PlanRevocation(v *view.View, p *node.Plan, leaving []string, isQuorate, force bool) []node.Step {
+// to the plan's notes. isQuorate says whether the cluster has quorum without the nodes.
+func PlanRevocation(v *view.View, p *node.Plan, leaving []string, isQuorate bool) []node.Step {
 	if !v.IsPVE() {
 		return nil
 	}
@@ -122,13 +122,9 @@ func PlanRevocation(v *view.View, p *node.Plan, leaving []string, isQuorate, for
 	members := lists.Filter(lists.Without(v.WritableMembers(), leaving), func(name string) bool { return v.Node(name).Facts.PVE.Files != nil })
 	if len(members) == 0 || !isQuorate {
 		for _, name := range leaving {
-			note := problem.New(problem.Warning, problem.CodeLogin, name,
+			p.Notes.AddHarm(problem.ExposedAccess, problem.CodeLogin, []string{name}, name,
 				howto.Step("Revoke its key as soon as /etc/pve is writable", howto.Tool("delnode", "--purge", name)),
 				"the node will keep its root access to the cluster, because /etc/pve cannot be changed")
-			if !force {
-				note = note.AsHarm(problem.ExposedAccess, name)
-			}
-			p.Notes = append(p.Notes, note)
 		}
 		return nil
 	}

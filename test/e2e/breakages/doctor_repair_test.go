@@ -200,7 +200,7 @@ func TestNodeTheWorkOfAnUnfencedNodeIsDown(t *testing.T) {
 	t.Parallel()
 	c := &drawnCase{drawnCluster: drawnCluster{workload: pacemakerWorkload, suite: "bookworm", size: 2}, victim: "n1"}
 	c.build(t)
-	c.Must(cli.ExitOK, "conf", "set", "quorum.two_node", "1", "--yes")
+	c.Must(cli.ExitOK, "conf", "set", "quorum.two_node", "1", "--yes", "--accept", "second-quorum:two_node")
 	c.On("n1", "crm_resource --wait")
 	report := c.Shows(cli.ExitOK, "doctor").Out
 	if head, _, _ := strings.Cut(report, "limit "); strings.Count(head, "\n") > 2 {

@@ -37,7 +37,7 @@ func TestNodeGrowToFiveAndShrinkToOne(t *testing.T) {
 	)
 	t.Run("expected", func(t *testing.T) {
 		s := s.In(t)
-		s.Must(cli.ExitOK, "-H", "n1", "conf", "set", "quorum.two_node", "1")
+		s.Must(cli.ExitOK, "-H", "n1", "conf", "set", "quorum.two_node", "1", "--accept", "second-quorum:two_node")
 		s.Must(cli.ExitUsage, "-H", "n1", "expected", "3")           // nobody to ask
 		s.Must(cli.ExitFailed, "-H", "n1", "expected", "1", "--yes") // fewer than there are
 		s.Must(cli.ExitOK, "-H", "n1", "expected", "4", "--yes")     // two_node still needs only one vote

@@ -39,8 +39,8 @@ func twoSites(t *testing.T) (admin *site.Site, east []string) {
 		t.Fatal(err)
 	}
 	links := []string{"--link", west.Net(0).String(), "--link", west.Net(1).String(), "--token", "1000"}
-	west.Must(cli.ExitOK, append([]string{"create", "west", "n1", "n2", "--two-node", "yes"}, links...)...)
-	admin.Must(cli.ExitOK, append([]string{"create", "east", "n1", "n2", "--two-node", "yes"}, links...)...)
+	west.Must(cli.ExitOK, append([]string{"create", "west", "n1", "n2", "--two-node", "yes", "--accept", "second-quorum:two_node"}, links...)...)
+	admin.Must(cli.ExitOK, append([]string{"create", "east", "n1", "n2", "--two-node", "yes", "--accept", "second-quorum:two_node"}, links...)...)
 	return admin, east
 }
 

@@ -58,7 +58,7 @@ var failedFailovers = []failoverCase{
 		name:       "last-man-standing-of-two",
 		source:     "https://github.com/corosync/corosync/issues/803",
 		threeNodes: true,
-		commands:   []string{"conf set quorum.last_man_standing 1 --restart --yes"},
+		commands:   []string{"conf set quorum.last_man_standing 1 --restart --yes --accept second-quorum:last-man-standing"},
 		configure:  `web_group; ipmi_for_all`,
 		third:      `systemctl stop pacemaker corosync`,
 		ready:      `corosync-quorumtool -s | grep 'Expected votes: *2'`,

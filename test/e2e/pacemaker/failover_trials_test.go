@@ -155,7 +155,7 @@ func (s *failoverSite) setUp() {
 	s.Each(func(n *lab.Node) error { return s.run(n, "fresh_machine\n"+s.c.prepare) })
 	create := append([]string{"create", "prod", "--token", "2000", "--link", s.Net(0).String()}, s.members...)
 	if !s.c.threeNodes { // Pacemaker is disabled, so create does not expect the pair to have fencing
-		create = append(create, "--two-node", "yes")
+		create = append(create, "--two-node", "yes", "--accept", "second-quorum:two_node")
 	}
 	s.Must(cli.ExitOK, create...)
 	for _, command := range s.c.commands {

@@ -180,7 +180,7 @@ done`)
 	s.step("the node returns with its guest", func(s pveSite) {
 		s.RefusesWith(problem.CodeGuests, "add", "n2")
 		// The cluster has a group ops too, so the permission of n2's group stays behind.
-		s.run(cli.ExitOK, "add", "n2", "--keep-guests", "--yes", "--accept", "own-settings:n2")
+		s.run(cli.ExitOK, "add", "n2", "--keep-guests", "--yes", "--accept", "own-settings:n2,two-node")
 	})
 	s.step("destroy", func(s pveSite) {
 		s.OnEach("rm -r /var/lib/clusterctl/separated")

@@ -145,7 +145,7 @@ func (s *Site) Create() []string { return s.CreateOf(s.Names()...) }
 func (s *Site) CreateOf(nodes ...string) []string {
 	args := s.CreateByDefault(nodes...)
 	if len(nodes) == 2 && !s.isPVE() {
-		args = append(args, "--two-node", "yes")
+		args = append(args, "--two-node", "yes", "--accept", "second-quorum:two_node")
 	}
 	return args
 }
