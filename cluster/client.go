@@ -91,8 +91,7 @@ type Task struct {
 	asked              []view.Node // the nodes that were dialled, if the task has no View
 	isAbsenceConfirmed bool        // see confirmAbsent
 
-	precedesReturn bool // it is a late rollback, after which the locked-out node is brought back
-	hasLockedOut   bool // the plan was rolled back, and the cluster got a new key afterwards
+	precedesReturn bool // it is a late rollback, after which the outdated node is brought back
 }
 
 // rootCauses drops the refusals that may only be a consequence of unreadable state.

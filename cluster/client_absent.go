@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"clusterctl/cluster/access/connect"
@@ -14,8 +15,11 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// confirmAbsent gives the full wait to the nodes that have had only the brief one, if the plan is safe only while they are off.
-// It refuses the plan if one of them answers.
+// errOnlySlow ends an attempt whose plan has taken a slow node for offline.
+var errOnlySlow = errors.New("the node is up but slow to respond, and the plan assumed that it was offline")
+
+// confirmAbsent gives the full wait to the nodes that have had only the brief one, if they would miss a change, or if the plan
+// is safe only while they are off. If one of them answers, it returns errOnlySlow.
 func (c *Client) confirmAbsent(ctx context.Context, t *Task) error {
 	if t.isAbsenceConfirmed || len(t.Plan.Steps) == 0 {
 		return nil
@@ -31,13 +35,13 @@ func (c *Client) confirmAbsent(ctx context.Context, t *Task) error {
 	}
 
 	names := lists.Map(absent, func(n view.Node) string { return n.Name })
-	end := c.start("wait longer for " + problem.NamesOrCount(names) + ", which must be offline for this plan to be safe")
+	end := c.start("wait longer for " + problem.NamesOrCount(names) + " to respond")
 	err := node.Each(absent, func(n view.Node) error {
 		if !c.Connector.IsOnlySlow(ctx, n) {
 			return nil
 		}
-		return problem.Refusal(problem.CodeOnline, n.Name, howto.Step("Run the command again with --connect-timeout 1m"),
-			"the node is up but slow to respond, and the plan assumed that it was offline")
+		slow := &problem.NodeError{Node: n.Name, Code: problem.CodeOnline, Err: errOnlySlow}
+		return slow.With(howto.Step("Run the command again with --connect-timeout 1m"))
 	})
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -47,8 +51,7 @@ func (c *Client) confirmAbsent(ctx context.Context, t *Task) error {
 	return err
 }
 
-// needsOff reports whether the plan could do harm if a node that was not reached is running. A node that is
-// locked out need not be off, unless somebody has forced quorum on it. One that cannot be locked out is the subject of a harm.
+// needsOff reports whether a node that was not reached would miss a change, or the plan could do harm if that node is running.
 func (t *Task) needsOff(n view.Node) bool {
 	p := t.Plan
 	isWarnedOf := slices.ContainsFunc(p.Notes, func(note problem.Problem) bool {
@@ -58,7 +61,7 @@ func (t *Task) needsOff(n view.Node) bool {
 	isDeclaredOff := slices.ContainsFunc(declaredOff([]string{n.Name}), func(word string) bool { return slices.Contains(p.Accepted, word) })
 	takesGuests := slices.ContainsFunc(p.StepActs(), func(a node.Act) bool { return a.HasOp(op.KindCheckNodeDown) })
 	takesPart := slices.Contains(p.NodeNames(), n.Name) // as in an operation that is resumed or undone without it
-	if isWarnedOf || isDeclaredOff || takesGuests || takesPart || planner.Destroys(p) {
+	if isWarnedOf || p.Notes.HasCode(problem.CodeOwed, n.Name) || isDeclaredOff || takesGuests || takesPart || planner.Destroys(p) {
 		return true
 	}
 	if t.View == nil || n.Conf == nil {

@@ -26,11 +26,7 @@ func TestOnlyAPlanThatNeedsANodeOffWaitsInFull(t *testing.T) {
 		run   func(*testing.T, *cluster.Client) error
 		waits bool
 	}{
-		{"a change that locks the node out", 3, setToken, false},
-		{"a change that cannot lock the node out", 5, func(t *testing.T, c *cluster.Client) error {
-			_, err := c.Delete(t.Context(), fromN1, planner.DeleteSpec{Nodes: []string{"n2"}, KeepKey: true})
-			return err
-		}, true},
+		{"a change that the node misses", 3, setToken, true},
 		{"a plan that leaves the node alone", 3, func(t *testing.T, c *cluster.Client) error {
 			_, err := c.Disable(t.Context(), fromN1, planner.ServiceSpec{Nodes: []string{"n1"}})
 			return err
@@ -53,42 +49,60 @@ func TestOnlyAPlanThatNeedsANodeOffWaitsInFull(t *testing.T) {
 			return err
 		}, true},
 	} {
-		for state, isSlow := range map[string]bool{"dead": false, "slow": true} {
-			clustertest.InBubble(t, tt.name+"/"+state, func(t *testing.T) {
-				w := clustertest.Running(t, tt.nodes, tt.nodes, nil)
-				w.Trouble = nil
-				lost := w.Machines()[tt.nodes-1].Name()
-				w.Lose(lost)
-				before := w.State()
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			w := clustertest.Running(t, tt.nodes, tt.nodes, nil)
+			w.Trouble = nil
+			lost := w.Machines()[tt.nodes-1].Name()
+			w.Lose(lost)
 
-				var dials atomic.Int32
-				dial := func(ctx context.Context, n node.PlanNode) (node.Node, error) {
-					switch {
-					case n.Name != lost:
-					case dials.Add(1) == 1:
-						return nil, &problem.NodeError{Node: lost, Code: problem.CodeUnreachable, Err: ssh.ErrHurried}
-					case isSlow:
-						return nil, &ssh.DialError{Target: lost, Stage: ssh.StageAuth, Err: ssh.ErrAuth}
-					}
-					return w.Admin.Connect(ctx, n)
-				}
-				hasWaited := false
-				approve := func(context.Context, *cluster.Task) (bool, error) {
-					hasWaited = dials.Load() > 1
-					return true, nil
-				}
-				err := tt.run(t, &cluster.Client{Connector: &connect.Connector{Connect: dial}, Approve: approve, Accept: []string{"owed"}})
-
-				if tt.waits && isSlow {
-					if !problem.ProblemsOf(err).HasCode(problem.CodeOnline, lost) || !maps.Equal(before, w.State()) {
-						t.Errorf("got %v, want a refusal and no change", err)
-					}
-				} else if err != nil || hasWaited != tt.waits {
-					t.Errorf("got %v, and the full wait is %t", err, hasWaited)
-				}
-			})
-		}
+			var dials atomic.Int32
+			hasWaited := false
+			approve := func(context.Context, *cluster.Task) (bool, error) {
+				hasWaited = dials.Load() > 1
+				return true, nil
+			}
+			err := tt.run(t, &cluster.Client{Connector: hurriedAtFirst(w, lost, &dials), Approve: approve})
+			if err != nil || hasWaited != tt.waits {
+				t.Errorf("got %v, and the full wait is %t", err, hasWaited)
+			}
+		})
 	}
+}
+
+// hurriedAtFirst returns a Connector whose first dial of a node gives up early.
+func hurriedAtFirst(w *clustertest.World, name string, dials *atomic.Int32) *connect.Connector {
+	return &connect.Connector{Connect: func(ctx context.Context, n node.PlanNode) (node.Node, error) {
+		if n.Name == name && dials.Add(1) == 1 {
+			return nil, &problem.NodeError{Node: name, Code: problem.CodeUnreachable, Err: ssh.ErrHurried}
+		}
+		return w.Admin.Connect(ctx, n)
+	}}
+}
+
+func TestANodeThatIsOnlySlowIsPlannedFor(t *testing.T) {
+	withSlowN3 := func(t *testing.T) (*clustertest.World, *cluster.Client) {
+		w := clustertest.Running(t, 3, 3, nil)
+		w.Trouble = nil
+		w.Machine("n3").Stop("corosync")
+		w.Settle()
+		return w, &cluster.Client{Connector: hurriedAtFirst(w, "n3", new(atomic.Int32))}
+	}
+
+	clustertest.InBubble(t, "it gets the change", func(t *testing.T) {
+		w, c := withSlowN3(t)
+		_, err := c.ChangeConf(t.Context(), fromN1, clustertest.SetPath(t, "totem.token", "5000"))
+		if err != nil || w.Machine("n3").File(node.ConfPath) != w.Machine("n1").File(node.ConfPath) {
+			t.Errorf("got %v, or n3 has another file", err)
+		}
+	})
+	clustertest.InBubble(t, "it is not removed as dead", func(t *testing.T) {
+		w, c := withSlowN3(t)
+		before := w.State()
+		_, err := c.Delete(t.Context(), fromN1, planner.DeleteSpec{Nodes: []string{"n3"}, Offline: true})
+		if !problem.ProblemsOf(err).HasCode(problem.CodeOnline, "n3") || !maps.Equal(before, w.State()) {
+			t.Errorf("got %v, want a refusal and no change", err)
+		}
+	})
 }
 
 func TestASlowNodeIsNotRemovedAsOffline(t *testing.T) {

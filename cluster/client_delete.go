@@ -53,7 +53,7 @@ func (c *Client) remove(ctx context.Context, seeds []node.PlanNode, request remo
 		return r.run(ctx)
 	})
 
-	removal := &Removal{Task: t, KeyChanged: t.Done && t.Plan.Rekeys() || t.hasLockedOut}
+	removal := &Removal{Task: t, KeyChanged: t.Done && t.Plan.Rekeys()}
 	if t.Plan != nil {
 		removal.Nodes = t.View.Named(request.spec.Nodes)
 	}
@@ -119,7 +119,7 @@ func (r *removeRun) plan(ctx context.Context) (err error) {
 func failedKeyChange(ctx context.Context, t *Task, err error) problem.Problems {
 	undone, isUndone := errors.AsType[*operation.UndoneError](err)
 	haveNodesLeft := isUndone && undone.CommitPoint != ""
-	if !haveNodesLeft || !t.Plan.Rekeys() || t.hasLockedOut {
+	if !haveNodesLeft || !t.Plan.Rekeys() {
 		return nil
 	}
 

@@ -22,8 +22,8 @@ func (c *Client) Expected(ctx context.Context, seeds []node.PlanNode, votes int)
 	})
 }
 
-// Start starts corosync on nodes, and waits until they are members. With s.All it is an error if a node is left out or
-// the cluster has no quorum; what has started keeps running. A parked node returns only if it is named.
+// Start starts corosync on nodes, and waits until they are members. With s.All, the nodes that cannot be started are left
+// undone. A parked node returns only if it is named.
 func (c *Client) Start(ctx context.Context, seeds []node.PlanNode, s planner.ServiceSpec) (*Task, error) {
 	return c.withLateRollback(ctx, seeds, func() (*Task, error) { return c.startNodes(ctx, seeds, s) })
 }
@@ -37,24 +37,8 @@ func (c *Client) startNodes(ctx context.Context, seeds []node.PlanNode, s planne
 		if t.Plan, err = planner.StartConnected(ctx, s, t.View, nodes); err != nil {
 			return err
 		}
-
-		r := &taskRun{client: c, task: t, nodes: nodes}
-		phases := []phase{r.check, r.approve, r.execute}
-		if s.All {
-			phases = append(phases, r.checkAllStarted)
-		}
-		return runPhases(ctx, phases...)
+		return c.checkAndExecute(ctx, t, nodes)
 	})
-}
-
-// checkAllStarted fails if the plan had to leave nodes out. The nodes that have started keep running.
-func (r *taskRun) checkAllStarted(context.Context) error {
-	err := planner.NotStarted(r.task.View).Err()
-	if err != nil {
-		r.task.Committed = r.task.Done
-		r.task.Done = false
-	}
-	return err
 }
 
 // Stop stops corosync on nodes. Unless s.All is set, the others must keep quorum.

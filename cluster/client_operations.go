@@ -144,7 +144,7 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 	t.Done = err == nil
 
 	if hasRolledBack := t.Undoes && t.Done || isRolledBack(err); hasRolledBack && !t.precedesReturn {
-		c.lockOutAfterRollback(ctx, o.Plan(), nodes)
+		c.warnOfLeftBehind(ctx, o.Plan())
 	}
 
 	hasResumedSteps := t.Done && !t.Undoes && len(t.Plan.Steps) > 0
@@ -167,6 +167,9 @@ func (c *Client) findOperations(ctx context.Context, seeds []node.PlanNode, pati
 	}
 	end(err)
 
+	if found.View != nil {
+		found.View.EachReached(c.noteReached)
+	}
 	c.warnOfSplitBrain(found.View)
 	for _, o := range found.Operations {
 		o.CompleteCommands(c.Complete)

@@ -42,7 +42,7 @@ type queueSpec struct {
 }
 
 // queued runs try when no other change is running. If another run gets in its way, it tries again with a new task,
-// until Client.LockTimeout has passed.
+// until Client.LockTimeout has passed. It also tries again if it has given up on a node too early.
 func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, error) {
 	if q.place == nil {
 		q.place = c.newPlace(c.Connector.ReadCluster)
@@ -53,6 +53,10 @@ func (c *Client) queued(ctx context.Context, q queueSpec, try attempt) (*Task, e
 		t := &Task{place: q.place}
 		err := c.waitAndTry(ctx, q, t, try)
 
+		if errors.Is(err, errOnlySlow) && !c.Connector.IsPatient {
+			c.Connector.IsPatient = true
+			continue
+		}
 		if isRepeatable(t, err) {
 			mayRetry := q.place.PrepareRetry(ctx, t.attempt, err)
 			if mayRetry {

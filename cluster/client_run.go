@@ -217,7 +217,7 @@ func (c *Client) executeTask(ctx context.Context, t *Task, nodes map[string]node
 	if t.Done {
 		c.listLeftovers(ctx, node.Entry{ID: t.Plan.OperationID, Plan: t.Plan}, nodes)
 	} else if mayLeaveNodesBehind(t, err) {
-		t.hasLockedOut = c.lockOutAfterRollback(ctx, t.Plan, nodes)
+		c.warnOfLeftBehind(ctx, t.Plan)
 	}
 	return err
 }

@@ -21,7 +21,7 @@ import (
 	"clusterctl/test/progresstest"
 )
 
-func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
+func TestStartOfAllNamesANodeThatItLeavesOut(t *testing.T) {
 	switchOff := func(w *clustertest.World) { w.Lose("n4") }
 	for name, tt := range map[string]struct {
 		lose      func(*clustertest.World)
@@ -39,16 +39,14 @@ func TestStartOfAllFailsForANodeThatItLeavesOut(t *testing.T) {
 			if tt.isStopped {
 				w.StopAll()
 			}
-			task, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true})
-			ps := problem.ProblemsOf(err)
-			if len(ps) != 1 || !ps.HasCode(tt.want, "n4") || !strings.Contains(ps[0].Message, "remains running on n1, n2, n3") {
-				t.Fatalf("got %v", err)
+			var undone problem.Problems
+			c.LeftUndone = func(ps problem.Problems) { undone = ps }
+			_, err := c.Start(t.Context(), fromN1, planner.ServiceSpec{All: true})
+			if err != nil || len(undone) != 1 || !undone.HasCode(tt.want, "n4") {
+				t.Fatalf("got %v, and left undone: %v", err, undone)
 			}
-			if ps.Has(problem.Unreachable) {
-				t.Error("the exit code would say that nothing could be done")
-			}
-			if !w.Machine("n1").Active("corosync") || len(w.Open()) > 0 || task.Committed != tt.isStopped {
-				t.Errorf("committed %v, open on %v, state %v", task.Committed, w.Open(), w.State())
+			if !w.Machine("n1").Active("corosync") || len(w.Open()) > 0 {
+				t.Errorf("open on %v, state %v", w.Open(), w.State())
 			}
 		})
 	}

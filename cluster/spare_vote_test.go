@@ -114,6 +114,7 @@ func TestNoCommandEndsTheSpareVoteOfALoneNode(t *testing.T) {
 				}
 				isPlanned := false
 				err := w.Admin.Run(t.Context(), func(ctx context.Context, c *cluster.Client) error {
+					c.Accept = []string{"quorum:n1"} // the removal costs quorum for a moment
 					c.Approve = func(context.Context, *cluster.Task) (bool, error) {
 						isPlanned = true
 						return true, nil

@@ -148,8 +148,10 @@ func nodeWithFileOfMost(v *view.View, version uint64) *view.Node {
 	return owners[0]
 }
 
-// HowToStartAll returns the remedy for a cluster in which corosync runs nowhere. start refuses nodes with different files.
+// HowToStartAll returns the remedy for a cluster in which corosync runs nowhere. start refuses nodes with different files,
+// unless they are only outdated.
 func HowToStartAll(v *view.View) howto.Remedy {
+	v = v.AsIfUpdated()
 	start := howto.Step("Start the cluster", howto.Tool("start", "--all"))
 	mayHaveFiles := func(n view.Node) bool { return n.Conf != nil && !v.IsNewMachine(&n) }
 	switch up := v.NodesIn(view.Unreadable); {

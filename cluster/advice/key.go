@@ -36,8 +36,8 @@ func CheckSameKey(ps *problem.Problems, v *view.View, conf *corosyncconf.File) {
 // HowToSyncKey returns the remedy for keys that differ. Without --from, conf sync copies only a key that a quorate
 // partition uses.
 func HowToSyncKey(v *view.View) howto.Remedy {
-	if lockedOut := view.NamesOf(v.LockedOut()); len(lockedOut) > 0 && len(v.AsIfLetIn().NamesByKey()) == 1 {
-		return HowToLetIn(lockedOut...)
+	if outdated := view.NamesOf(v.Outdated()); len(outdated) > 0 && len(v.AsIfUpdated().NamesByKey()) == 1 {
+		return HowToUpdate(outdated...)
 	}
 	if v.IsQuorate() && v.NeedsKeyFile(v.Conf) {
 		return HowToSync(v, "authkey")
@@ -52,20 +52,21 @@ func listsItself(v *view.View, name string) bool {
 	return n.Facts.Conf.File == nil || !slices.ContainsFunc(view.ParkedIn(n.Facts.Conf.File), isParked)
 }
 
-// SyncFromMost is the remedy that gives all nodes the files of one that has the key
-// which most nodes have. Where no quorate partition uses a key, nothing else says which is right.
+// SyncFromMost is the remedy for keys of which none is known to be the current one. Any of them will do, so it
+// takes the one that most nodes with the cluster's corosync.conf have.
 func SyncFromMost(v *view.View) howto.Remedy {
 	var most []string
-	keys := v.NamesByKey()
-	for _, hash := range slices.Sorted(maps.Keys(keys)) {
-		if names := lists.Filter(keys[hash], func(name string) bool { return listsItself(v, name) }); hash != node.Absent && len(names) > len(most) {
+	keys, hash := v.NamesByKey(), node.Hash(v.Conf.Bytes())
+	isSource := func(name string) bool { return listsItself(v, name) && view.FileID(v.Node(name).Facts) == hash }
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		if names := lists.Filter(keys[key], isSource); key != node.Absent && len(names) > len(most) {
 			most = names
 		}
 	}
 	if len(most) == 0 {
 		return howto.Step("Check the cluster status for details", howto.Tool("status"))
 	}
-	source := v.Node(most[max(0, slices.IndexFunc(most, func(name string) bool { return v.HasClusterFile(v.Node(name).Facts) }))])
+	source := v.Node(most[0])
 	return whileStopped(v, runningWithOtherKey(v, source),
 		howto.Step("Copy the authkey and corosync.conf from "+source.Name+" to all nodes", syncFrom(source)))
 }

@@ -2,6 +2,7 @@ package advice
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"clusterctl/cluster/model/view"
@@ -10,25 +11,52 @@ import (
 	"clusterctl/internal/text"
 )
 
-// LockedOutProblem describes a node of LockedOut.
-func LockedOutProblem(v *view.View, n *view.Node) problem.Problem {
-	return problem.New(problem.Error, problem.CodeBehind, n.Name, HowToLetIn(n.Name),
-		"the node missed a configuration change and is locked out: it has the old authkey and corosync.conf version %d, "+
-			"but the cluster is at version %d", n.Facts.Conf.File.ConfigVersion(), v.Conf.ConfigVersion())
+// OutdatedProblems describes the nodes of View.Outdated. All have the same remedy.
+func OutdatedProblems(v *view.View) problem.Problems {
+	var ps problem.Problems
+	outdated := v.Outdated()
+	if len(outdated) == 0 {
+		return nil
+	}
+
+	remedy, current := HowToUpdate(view.NamesOf(outdated)...), v.CurrentNode()
+	for _, n := range outdated {
+		var has []string
+		if version := n.Facts.Conf.File.ConfigVersion(); version < v.Conf.ConfigVersion() {
+			has = append(has, fmt.Sprintf("corosync.conf version %d instead of %d", version, v.Conf.ConfigVersion()))
+		} else if view.IsActive(n) && !view.IsRunningOwnFile(n.Facts) {
+			has = append(has, fmt.Sprintf("corosync running with version %d instead of %d", n.Facts.SeenState().Version, version))
+		}
+		if v.HaveDifferentKeys([]*view.Node{n, current}) {
+			has = append(has, "an old authkey")
+		}
+		ps.Add(problem.CodeBehind, n.Name, remedy, "the node missed a configuration change and cannot join: it has %s", problem.AndList(has))
+	}
+	return ps
 }
 
-// HowToLetIn returns the remedy for nodes of LockedOut.
-func HowToLetIn(names ...string) howto.Remedy {
+// HowToUpdate returns the remedy for nodes of View.Outdated.
+func HowToUpdate(names ...string) howto.Remedy {
 	return howto.Step("Bring "+problem.NamesOrCount(names)+" back with the current corosync.conf and authkey",
 		howto.Tool(slices.Concat([]string{"start"}, names)...))
 }
 
-// HowToLetInLater returns the remedy for a node that is locked out and cannot be reached.
-func HowToLetInLater(name string) howto.Remedy {
+// HowToUpdateLater returns the remedy for a node that misses a change, and disturbs nobody when it boots.
+func HowToUpdateLater(name string) howto.Remedy {
 	return howto.If("When the node is reachable again, bring it back with the current corosync.conf and authkey", howto.Tool("start", name))
 }
 
-// SyncFirst says how a node that missed a change, and is not locked out, can return without harm. The
+// HowToLockOut returns the alternative to SyncFirst for nodes that may boot at any time. It is howto.None if the key cannot be rotated.
+func HowToLockOut(v *view.View, names ...string) howto.Remedy {
+	var ps problem.Problems
+	if CheckRekeyable(&ps, v, nil); len(ps) > 0 {
+		return howto.None
+	}
+	return howto.OrIf("If "+problem.OrList(names)+" may boot before that, lock it out with a new authkey, which has a risk of its own",
+		howto.Tool("key", "rotate"))
+}
+
+// SyncFirst says how a node that missed a change, and would disturb the others, can return without harm. The
 // systemd unit of corosync does not start if the kernel was given nocluster. So
 // the node can get the new files before its corosync joins the others.
 func SyncFirst(node string) howto.Remedy {
@@ -55,6 +83,7 @@ func HowToBringBack(v *view.View, names ...string) howto.Remedy {
 	var outside []string
 	var unread []string
 	var offline []string
+	v = v.AsIfUpdated() // start brings back outdated nodes too
 	parts := view.Partitions(v)
 	for _, name := range names {
 		n := v.Node(name)

@@ -19,8 +19,8 @@ func HowToRejoin(v *view.View) howto.Remedy {
 		return howto.None
 	}
 
-	if lockedOut := view.NamesOf(v.LockedOut()); len(lists.Without(names, lockedOut)) == 0 && v.SyncSource() == nil {
-		return HowToLetIn(lockedOut...)
+	if outdated := view.NamesOf(v.Outdated()); len(lists.Without(names, outdated)) == 0 {
+		return HowToUpdate(outdated...)
 	}
 
 	sync := howto.Tool("conf", "sync")

@@ -69,7 +69,8 @@ func WarnMixedVersions(v *view.View, p *node.Plan) {
 		texts = append(texts, fmt.Sprintf("%s on %s", version, problem.AndList(names)))
 	}
 	slices.Sort(texts)
-	p.Notes.Warn(problem.CodeVersionMix, "", howto.Step("Update corosync on all nodes first, one at a time"),
+	p.Notes.AddNote(problem.Harmless("each member tests the file first, and a reload that fails on one is rolled back"),
+		problem.CodeVersionMix, "", howto.Step("Update corosync on all nodes first, one at a time"),
 		"corosync does not support reloading while the nodes run different versions (%s)", strings.Join(texts, ", "))
 }
 

@@ -72,7 +72,8 @@ func CheckStartBeside(ps *problem.Problems, v *view.View, starting []string) {
 			const danger = "a node started with this change may be cut off from the cluster"
 			*ps = append(*ps, AsProblem(u, v, "; "+danger))
 		} else {
-			ps.Warn(problem.CodeConfigPending, "", howto.None, "this will also apply a pending configuration change on %s (%s)",
+			ps.AddNote(problem.Harmless("nodes with and without this change can run side by side"),
+				problem.CodeConfigPending, "", howto.None, "this will also apply a pending configuration change on %s (%s)",
 				problem.NamesOrCount(starting), u.Describe())
 		}
 	}

@@ -73,18 +73,23 @@ func (c ConfFile) ClusterName() string {
 // looks at the files that corosync would accept, and decides by the first of these
 // that differs:
 //
-//  1. the number of quorate nodes that run its version, or have it in /etc/pve and run no newer one
-//  2. the number of quorate nodes that have it as their file
-//  3. its version, if quorate nodes run it: the nodes that have missed a change must not outvote it
-//  4. the number of nodes that have it as their file
-//  5. its version: the highest wins
+//  1. the size of the quorate partition in which its version runs, or has replaced the running one in /etc/pve
+//  2. the number of nodes that have a file of its cluster
+//  3. whether a record shows that a newer file was installed: the nodes that have missed a change must not outvote it
+//  4. whether a quorate node has it in /etc/pve
+//  5. whether a quorate node has it as its file
+//  6. the number of nodes that have it as their file
+//  7. its version: the highest wins
+//
+// The last two only choose what the others are compared with. They do not make a file current: see view.View.CurrentNode.
 func ChooseReference(facts []*Facts) *corosyncconf.File {
 	type weight struct {
-		runs, quorate, nodes int
-		version              uint64
-		file                 *corosyncconf.File
+		partition, inPVE, onQuorate, nodes int // inPVE and onQuorate are 0 or 1
+		cluster                            string
+		version                            uint64
+		file                               *corosyncconf.File
 	}
-	byHash := map[string]*weight{}
+	byHash, clusterSize, installed := map[string]*weight{}, map[string]int{}, map[string]uint64{}
 	var order []*weight
 	for _, f := range facts {
 		if f.Conf.File == nil || f.Conf.Err != nil || f.Conf.IsDefault() {
@@ -93,7 +98,7 @@ func ChooseReference(facts []*Facts) *corosyncconf.File {
 		hash := cmp.Or(f.Conf.SameAs, f.Conf.Hash)
 		w := byHash[hash]
 		if w == nil {
-			w = &weight{file: f.Conf.File, version: f.Conf.File.ConfigVersion()}
+			w = &weight{file: f.Conf.File, cluster: f.Conf.ClusterName(), version: f.Conf.File.ConfigVersion()}
 			byHash[hash] = w
 			order = append(order, w)
 		}
@@ -101,8 +106,12 @@ func ChooseReference(facts []*Facts) *corosyncconf.File {
 			w.file = f.Conf.File
 		}
 		w.nodes++
+		clusterSize[w.cluster]++
+		if f.hasRecordOfConf() {
+			installed[w.cluster] = max(installed[w.cluster], w.version)
+		}
 		if f.Runtime != nil && f.Runtime.Quorum.Quorate {
-			w.quorate++
+			w.onQuorate = 1
 		}
 	}
 	if len(order) == 0 {
@@ -111,22 +120,26 @@ func ChooseReference(facts []*Facts) *corosyncconf.File {
 	for _, f := range facts {
 		seen := f.SeenState()
 		for hash, w := range byHash {
-			if seen.Quorate && seen.Version == w.version {
-				w.runs++
+			isInPVE := f.PVE != nil && f.PVE.Conf.Hash == hash && w.version >= seen.Version
+			if seen.Quorate && (seen.Version == w.version || isInPVE) {
+				w.partition = max(w.partition, len(seen.Members))
 			}
-			if seen.Quorate && f.PVE != nil && f.PVE.Conf.Hash == hash && w.version >= seen.Version {
-				w.runs++
+			if seen.Quorate && isInPVE {
+				w.inPVE = 1
 			}
 		}
 	}
 	best := slices.MaxFunc(order, func(a, b *weight) int {
-		byQuorum, byVersion := cmp.Or(a.runs-b.runs, a.quorate-b.quorate), cmp.Compare(a.version, b.version)
-		if a.runs > 0 {
-			byQuorum = cmp.Or(byQuorum, byVersion)
-		}
-		return cmp.Or(byQuorum, a.nodes-b.nodes, byVersion)
+		byRecord := cmp.Compare(min(a.version, installed[a.cluster]), min(b.version, installed[b.cluster]))
+		return cmp.Or(a.partition-b.partition, clusterSize[a.cluster]-clusterSize[b.cluster], byRecord,
+			a.inPVE-b.inPVE, a.onQuorate-b.onQuorate, a.nodes-b.nodes, cmp.Compare(a.version, b.version))
 	})
 	return best.file
+}
+
+// hasRecordOfConf reports whether the node's corosync.conf is known to have been the cluster's, rather than somebody's edit.
+func (f *Facts) hasRecordOfConf() bool {
+	return f.Conf.File.ConfigVersion() <= f.IDs.Version || f.PVE != nil && f.PVE.Conf.Hash == f.Conf.Hash
 }
 
 // CheckFile returns what is wrong with a file for the corosync on the node. A name that

@@ -53,7 +53,7 @@ type Facts struct {
 	IDs      UsedIDs                 // the used node ids and versions that the node remembers
 	Fencing  Fencing                 // whether pacemaker may fence a node
 	Owed     KeyOwed                 // the nodes that left the cluster and still have its key, as this node remembers them
-	KeySince KeyVersion              // the last change of the key that locked nodes out
+	KeySince KeyVersion              // the last rotation of the key
 
 	Maintenance bool // pacemaker runs, in maintenance mode
 	CIB         bool // pacemaker has a configuration there

@@ -37,7 +37,7 @@ type Plan struct {
 	// Pauses is set if a failure leaves the operation open for Resume, in place of a rollback.
 	Pauses bool `json:"pauses,omitempty"`
 
-	// KeepsKey is set if the admin has forbidden a new authkey, which then holds after a rollback too.
+	// KeepsKey is set only in journals of version 2.0, for delnode --keep-key.
 	KeepsKey bool `json:"keeps_key,omitempty"`
 
 	// Retires lists the host names, addresses and networks that the plan stops using. Afterwards a

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strconv"
+	"strings"
 
 	"clusterctl/quorum"
 )
@@ -104,4 +106,14 @@ func checkOutput(s Section, tool string, parseErr error) error {
 		return cmp.Or(s.toolErr(tool), fmt.Errorf("%s: %w", tool, parseErr))
 	}
 	return nil
+}
+
+// ListsNode reports whether corosync runs with a nodelist that has an id.
+func (r *Runtime) ListsNode(id ID) bool {
+	for key, value := range r.CmapValues() {
+		if strings.HasPrefix(key, "nodelist.node.") && strings.HasSuffix(key, ".nodeid") && value.Text == strconv.FormatUint(uint64(id), 10) {
+			return true
+		}
+	}
+	return false
 }

@@ -139,7 +139,8 @@ func (r *restart) checkUnit(sec map[string]Section) {
 	}
 	for condition := range strings.Lines(sec["conditions"].Unchecked()) {
 		if strings.Contains(condition, "=!nocluster") {
-			r.refuse(howto.Step("Reboot the node without the nocluster parameter"),
+			r.refuse(howto.Join(howto.If("If the node has missed a change, first give it the current files", howto.Tool("conf", "sync")),
+				howto.Step("Reboot the node without the nocluster parameter")),
 				"the node was booted with the nocluster kernel parameter")
 		} else {
 			r.refuse(show, "the condition %s in corosync.service is not met", strings.TrimSpace(condition))

@@ -47,6 +47,7 @@ type Operation struct {
 	damaged []string       // nodes whose entry cannot be read, except for its log
 	members *node.Identity // the cluster of the nodes that have the operation in their journals; nil: not known
 	found   watch.FoundState
+	strays  strays
 }
 
 // Operations combines the journals of the nodes into operations, oldest first.
@@ -73,7 +74,7 @@ func Operations(facts []*node.Facts) []*Operation {
 			continue
 		}
 
-		o.found = watch.FoundStateOf(facts)
+		o.found, o.strays = watch.FoundStateOf(facts), findStrays(o.entry.Plan, facts)
 		if o.State == StateInterrupted && o.CheckResume() != nil {
 			o.setNextCommand("The operation cannot be resumed. Roll it back", howto.Tool("op", "undo", id))
 		}
@@ -312,7 +313,8 @@ func (o *Operation) Left(undo bool) *node.Plan {
 		if o.CommitPoint() == "" {
 			p.Quorum.After = p.Quorum.Before
 		}
-		for _, s := range stepsToUndo(whole, o.lastMaybeBegun()) {
+		p.Accepted = slices.Concat(p.Accepted, o.strays.acceptedWords())
+		for _, s := range o.strays.withStopFirst(stepsToUndo(whole, o.lastMaybeBegun())) {
 			p.Steps = append(p.Steps, wordedAsUndo(whole, s, ""))
 		}
 		return &p

@@ -65,6 +65,9 @@ func (r *run) rollBack(ctx context.Context, last int, earlier earlierRollback) e
 	}
 
 	steps := stepsToUndo(rb.plan, last)
+	if r.op != nil {
+		steps = r.op.strays.withStopFirst(steps)
+	}
 	for i, step := range steps {
 		if !slices.ContainsFunc(steps[i+1:], undoAwaitsSteadyRing) {
 			rb.isRingBroken = false // this undo is the last one that can mend the ring, so it gets the full wait
@@ -194,6 +197,9 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 			now = guard.forecast(ctx, remaining, seen)
 			reason = cmp.Or(rb.run.checkSecondQuorum(ctx, now), reason, rb.checkConsent(now))
 		}
+		if reason != nil && isPrecaution(act) {
+			return nil
+		}
 		if reason != nil {
 			if err := rb.pauseWhileUnsafe(ctx, reason, deadline); err != nil {
 				return err
@@ -239,6 +245,9 @@ func (rb *rollback) undoAct(ctx context.Context, what, id string, act node.Act) 
 		}
 	}
 }
+
+// isPrecaution reports whether an act is a reload that the rollback can do without, because a later one has the same effect.
+func isPrecaution(act node.Act) bool { return act.Soft && act.HasOp(op.KindReloadConf) }
 
 // remainingAct returns what remains to be done of the act with this id.
 func (rb *rollbackState) remainingAct(id string, act node.Act, seen session.Snapshot) node.Act {

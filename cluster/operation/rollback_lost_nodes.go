@@ -266,9 +266,11 @@ func howToGiveUp(id string, gone, present []string) problem.Problems {
 		howto.Step("First power off "+names+" permanently. Otherwise, a split brain can destroy data"),
 		howto.Step("Then save the details of the operation", howto.Tool("op", "show")),
 		howToSetAside(id, present))
-	return problem.Problems{problem.New(problem.Warning, problem.CodeUnfinished, "", remedy,
+	var ps problem.Problems
+	ps.AddNote(problem.Harmless("it only adds a way out to a refusal"), problem.CodeUnfinished, "", remedy,
 		"if %s cannot be recovered, you can abandon the incomplete operation as a last resort; "+
 			"stopped services will stay stopped, and on nodes where corosync was restarted, "+
 			"its current settings will stay in effect until the next restart",
-		names)}
+		names)
+	return ps
 }

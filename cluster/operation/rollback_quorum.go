@@ -162,7 +162,7 @@ func (rb *rollback) withoutNeededVoters(act node.Act, seen session.Snapshot, isU
 	})
 	if len(needed) > 0 {
 		var ps problem.Problems
-		ps.Warn(problem.CodeQuorum, "", howto.None,
+		ps.AddUndone(problem.CodeQuorum, "", howto.None,
 			"leaving corosync running on %s, because a stop could cause a loss of quorum or a reset",
 			problem.NamesOrCount(needed))
 		rb.run.WarnOf("warning: ", ps)

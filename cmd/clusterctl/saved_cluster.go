@@ -43,7 +43,7 @@ func (conns *connections) savedSeeds(ctx context.Context, name string) (*connect
 			contacts.Path(name))
 	}
 
-	conn.Cluster = name
+	conn.Cluster, conns.target.readsSavedCluster = name, true
 	if !conns.dryRun {
 		conns.addressBook(conn).Follow()
 	}

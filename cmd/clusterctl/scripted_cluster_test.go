@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -17,6 +18,7 @@ import (
 type scriptedCluster struct {
 	*sim.World
 	t     *testing.T
+	host  string     // for -H; "": n1
 	admin *sim.Admin // that of the latest command
 	wrap  func(name string, n node.Node) node.Node
 }
@@ -55,7 +57,7 @@ func (s *scriptedCluster) run(line string) (code int, output string) {
 func (s *scriptedCluster) runWith(in, out *os.File, line string) (code int) {
 	args := strings.Fields("-F /dev/null --ssh false --timeout 20s " + line)
 	if !strings.HasPrefix(line, "create") {
-		args = append(args, "-H", "n1")
+		args = append(args, "-H", cmp.Or(s.host, "n1"))
 	}
 
 	admin := s.Admin(1)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"os/user"
@@ -15,6 +16,7 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
 	"clusterctl/ssh"
 )
 
@@ -26,6 +28,7 @@ type clusterTarget struct {
 	host, cluster         string
 	ssh                   ssh.Options
 	hasSudoFlag           bool // --sudo or --sudo=false is given
+	readsSavedCluster     bool // the nodes are dialled as the ssh_config of a saved cluster says
 	isSudoSaved           bool // ssh.Sudo comes from a saved cluster
 	knownHosts, sshConfig string
 	toolTimeout           time.Duration
@@ -125,15 +128,18 @@ func (target *clusterTarget) notedAddress(name string) string {
 	return address
 }
 
-// hostFor returns what to write after -H to reach a node. That is its name, or the address at
-// which it was reached if the name leads elsewhere.
+// hostFor returns what to write after -H to reach a node. That is its name, or its address if the name leads elsewhere.
 func (target *clusterTarget) hostFor(name string) string {
-	address := target.notedAddress(name)
-	if address == "" || len(target.dialers) == 0 {
+	if len(target.dialers) == 0 {
 		return name
 	}
-	isByName := target.dialers[0].Effective(name).Destination() == address
-	if isByName && target.cluster == "" { // -H does not read the ssh_config of the cluster, which -c reads
+
+	byName := target.dialers[0].Effective(name).Destination()
+	address := cmp.Or(target.notedAddress(name), byName)
+	if target.readsSavedCluster { // -H does not
+		byName = target.ownEndpoint(name).Destination()
+	}
+	if address == byName {
 		return name
 	}
 	return address
@@ -152,7 +158,7 @@ func (target *clusterTarget) loginFor(login string) string {
 
 // ownEndpoint returns where the admin's ssh_config leads for a destination. It is empty if the files cannot be read.
 func (target *clusterTarget) ownEndpoint(dest string) ssh.Endpoint {
-	own, err := ssh.NewDialer(ssh.Options{Home: homeDir(), ConfigFiles: target.ownSSHConfigs()})
+	own, err := ssh.NewDialer(ssh.Options{Home: homeDir(), ConfigFiles: target.ownSSHConfigs(), Login: target.ssh.Login})
 	if err != nil {
 		return ssh.Endpoint{}
 	}
@@ -171,10 +177,13 @@ type detour struct {
 func (target *clusterTarget) detourTo(host string) (detour, bool) {
 	for _, d := range target.dialers {
 		e, ok := d.DetourOf(host)
+		if !ok && target.readsSavedCluster {
+			e, ok = target.savedDetour(d, host)
+		}
 		if !ok {
 			continue
 		}
-		way := detour{jump: e.ProxyJump, login: e.User + "@" + node.HostOf(e.HostKeyAlias)}
+		way := detour{jump: e.ProxyJump, login: e.User + "@" + node.HostOf(cmp.Or(e.HostKeyAlias, e.HostName))}
 		if target.ssh.Jump != "" && way.jump != target.ssh.Jump {
 			way.jump = target.ssh.Jump + "," + way.jump
 		}
@@ -184,6 +193,16 @@ func (target *clusterTarget) detourTo(host string) (detour, bool) {
 		return way, true
 	}
 	return detour{}, false
+}
+
+// savedDetour returns the endpoint of a node whose jump hosts only the saved cluster names. They are given by their addresses.
+func (target *clusterTarget) savedDetour(d *ssh.Dialer, host string) (ssh.Endpoint, bool) {
+	e := d.Effective(host)
+	if e.ProxyJump == "" || e.ProxyJump == cmp.Or(target.ssh.Jump, target.ownEndpoint(host).ProxyJump) {
+		return e, false
+	}
+	e.ProxyJump = strings.Join(lists.Map(strings.Split(e.ProxyJump, ","), target.hostFor), ",")
+	return e, true
 }
 
 // host returns what to write after -H.

@@ -174,8 +174,6 @@ type player struct {
 	synced bool              // ... and what was left of it was put right by another one
 	undone bool              // ... or taken back at once, all of it
 
-	lockOutKeys []string // the keys with which plans lock out offline nodes
-
 	plannedFrom map[string]map[string]truth // by admin: the machines as they were when the plan was made
 	requests    map[string]*request         // by admin
 	powerOffs   map[string]node.Step        // by admin: the step that switches machines off
@@ -423,13 +421,6 @@ func (p *player) preparePlan(a *Admin, plan *node.Plan, main bool) {
 	p.after = append(p.after, string(finalConf(plan)))
 	p.shared = append(p.shared, finalDatacenter(plan))
 	p.rekeys = plan.Rekeys()
-	for _, s := range plan.Steps {
-		for _, o := range s.Do.Ops {
-			if o.Kind == op.KindNoteKeyVersion {
-				p.lockOutKeys = append(p.lockOutKeys, string(plan.Blobs[o.Blob]))
-			}
-		}
-	}
 	p.requests[a.name].plan = plan
 	p.pacemaker.notePlan(plan)
 	p.asWalk.notePlan(plan)

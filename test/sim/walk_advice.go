@@ -327,7 +327,7 @@ func (f *follower) runTool(ctx context.Context, args []string) problem.Problems 
 		return nil
 	}
 
-	if c.kind.name == "start" && f.rebootWithCluster(c) {
+	if c.kind.name == "start" && f.rebootWithCluster(ctx, c) {
 		return nil
 	}
 

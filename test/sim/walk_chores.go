@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -65,9 +66,13 @@ func (f *follower) endNoCluster() {
 }
 
 // rebootWithCluster takes the place of a start on machines that were booted with nocluster.
-// On a real node, start asks for this reboot.
-func (f *follower) rebootWithCluster(start *invocation) bool {
-	return f.rebootWhere(func(m *Machine) bool { return start.has("--all") || slices.Contains(start.args, m.name) })
+// On a real node, start asks for this sync and this reboot.
+func (f *follower) rebootWithCluster(ctx context.Context, start *invocation) bool {
+	isStarted := func(m *Machine) bool { return start.has("--all") || slices.Contains(start.args, m.name) }
+	if slices.ContainsFunc(f.all, func(m *Machine) bool { return m.noClusterWith != "" && isStarted(m) }) {
+		f.runCommand(ctx, parseCommand(Move{"-H", f.host, "conf", "sync"}))
+	}
+	return f.rebootWhere(isStarted)
 }
 
 // rebootWhere reboots some of the machines that were booted with nocluster, and reports whether there were any.

@@ -40,6 +40,9 @@ type Connector struct {
 	// returns no nodes.
 	Brief bool
 
+	// IsPatient makes ReadCluster give every node the full wait, even one that the cluster has dropped.
+	IsPatient bool
+
 	// Through, if it is set, dials all nodes except the one at the address Direct.
 	// join uses it to reach the members through the member that it logs in to.
 	Through *ssh.Dialer
@@ -64,7 +67,7 @@ type Connector struct {
 func (c *Connector) Fresh() *Connector {
 	return &Connector{
 		Dialer: c.Dialer, Hostname: c.Hostname, Sudo: c.Sudo, Connect: c.Connect,
-		Examine: c.Examine, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
+		Examine: c.Examine, IsPatient: c.IsPatient, Through: c.Through, Direct: c.Direct, Cluster: c.Cluster,
 		SavedAddresses: c.SavedAddresses, OnMemberChanges: c.OnMemberChanges,
 	}
 }

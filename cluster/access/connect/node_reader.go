@@ -70,7 +70,7 @@ func (r *nodeReader) askAll(ctx context.Context, targets []node.PlanNode, is isN
 	defer dials.end()
 	var hurried sync.Map
 	hurry := func(answered *node.Facts) {
-		if r.limit == 0 {
+		if r.limit == 0 && !r.IsPatient {
 			dials.hurryNonMembers(answered, &hurried)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
+	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
 	"clusterctl/cluster/votes/quorumcheck"
 	"clusterctl/internal/howto"
@@ -55,18 +56,18 @@ func (c *planCheck) warnOfLosses() {
 	losses := c.consequences(quorumcheck.StartsApart).Of(quorumcheck.LosesQuorum)
 	if forward := losses.Forward(); len(forward) > 0 {
 		first := slices.Concat(forward.Lasting(), forward)[0]
-		c.warnOfLoss(first, "", c.plan.Steps[first.Act].What, slices.Concat(forward.Lasting().Nodes(), c.lastQuorumStopped()))
+		c.warnOfLoss(first, "", c.plan.Steps[first.Act].What, slices.Concat(forward.Nodes(), c.lastQuorumStopped()))
 		return
 	}
 
 	if stopped := c.lastQuorumStopped(); len(stopped) > 0 {
-		c.addLoss(stopped, problem.New(problem.Warning, problem.CodeQuorum, "", howto.None,
+		c.addLoss(stopped, problem.New(problem.Error, problem.CodeQuorum, "", howto.None,
 			"no node will have quorum afterwards, because corosync stops on the last ones that have it"))
 	}
 
 	hadQuorum := func(w quorumcheck.Witness) bool { return c.model.State.HasQuorum(c.model.IDsOf(w.Nodes)) }
 	if i := slices.IndexFunc(losses, hadQuorum); i >= 0 {
-		c.warnOfLoss(losses[i], "in a rollback, ", "undo: "+c.plan.Steps[losses[i].Act].What, nil)
+		c.warnOfLoss(losses[i], "in a rollback, ", "undo: "+c.plan.Steps[losses[i].Act].What, losses[i].Nodes)
 	}
 }
 
@@ -81,12 +82,16 @@ func (c *planCheck) lastQuorumStopped() []string {
 	return c.model.LastQuorumStopped(c.plan, slices.DeleteFunc(c.plan.StepActs(), isGuarded)...)
 }
 
-// addLoss adds the warning of a loss of quorum. losers are the nodes that stay without it.
-func (c *planCheck) addLoss(losers []string, warning problem.Problem) {
-	if losers = slices.DeleteFunc(losers, c.isTakenDown); c.undoes && len(losers) > 0 {
-		warning = warning.AsHarm(problem.Outage, lists.SortedSet(losers)...)
+// addLoss adds the harm of a loss of quorum, unless the admin has asked for all of the losers to stop.
+func (c *planCheck) addLoss(losers []string, loss problem.Problem) {
+	losers = slices.DeleteFunc(lists.SortedSet(losers), c.isTakenDown)
+	switch {
+	case len(losers) == 0:
+	case slices.ContainsFunc(c.plan.Stops, func(s risk.Stop) bool { return s.IsWholeCluster && !s.ComesBack() }):
+		c.found = append(c.found, loss.AsUndone()) // they were to stop too, but cannot be reached
+	default:
+		c.found = append(c.found, loss.AsHarm(problem.Outage, losers...))
 	}
-	c.found = append(c.found, warning)
 }
 
 func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string, losers []string) {
@@ -98,7 +103,7 @@ func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string, lo
 	if w.IsBrief {
 		remedy, duration = howto.None, " for a moment"
 	}
-	c.addLoss(losers, problem.New(problem.Warning, problem.CodeQuorum, "", remedy,
+	c.addLoss(losers, problem.New(problem.Error, problem.CodeQuorum, "", remedy,
 		"%s%s may lose quorum%s (%d of %d votes, %d required) in this step: %s",
 		condition, problem.NamesOrCount(w.Nodes), duration, w.Tally.Votes, w.Tally.Expected, w.Tally.Quorum, step))
 }

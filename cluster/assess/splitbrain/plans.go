@@ -25,7 +25,7 @@ func CheckPlan(ctx context.Context, v *view.View, p *node.Plan, nodes map[string
 	return (&planCheck{v: v, plan: p}).run(ctx, nodes)
 }
 
-// CheckUndo is CheckPlan for op undo. The steps of p are the undo acts. No planner has weighed their losses of quorum, so these are harms.
+// CheckUndo is CheckPlan for op undo. The steps of p are the undo acts.
 func CheckUndo(ctx context.Context, v *view.View, p *node.Plan, nodes map[string]node.Node) problem.Problems {
 	return (&planCheck{v: v, plan: p, undoes: true}).run(ctx, nodes)
 }
@@ -54,13 +54,20 @@ func (c *planCheck) run(ctx context.Context, nodes map[string]node.Node) problem
 	return c.found
 }
 
-// WarnOfRepair adds a warning to a plan that changes corosync.conf during a split brain, or whose rollback does.
+// WarnOfRepair adds the harm of a plan that changes corosync.conf during a split brain, or whose rollback does.
 func WarnOfRepair(v *view.View, p *node.Plan, rollback []node.Act) {
 	reloads := func(act node.Act) bool { return op.Means(op.SpreadsConf, act.Ops...) }
 	changesConf := p.PlannedConf() != nil || slices.ContainsFunc(slices.Concat(p.StepActs(), rollback), reloads)
-	if v.QuorumState() == view.SplitBrain && changesConf {
-		p.Notes.Warn(problem.CodeQuorum, "", howto.Step("To choose which partition keeps running, stop the others first"),
-			"a partition that has quorum only because of lowered expected votes will lose it when corosync loads the new file")
+	if v.QuorumState() != view.SplitBrain || !changesConf {
+		return
+	}
+
+	for _, side := range view.QuoratePartitions(view.Partitions(v)) {
+		if least, _ := view.ExpectedRange(v.EffectiveConfig(), side.QuorumStatus()); side.QuorumStatus().Expected < least {
+			p.Notes.AddHarm(problem.Outage, problem.CodeQuorum, v.NamesIn(side), "",
+				howto.Step("To choose which partition keeps running, stop the others first"),
+				"the expected votes were lowered on %s, where quorum may end when corosync loads the new file", problem.NamesOrCount(v.NamesIn(side)))
+		}
 	}
 }
 
@@ -183,7 +190,7 @@ func (c *planCheck) warnOfLoneBoot(isFencingForecast bool) {
 
 	lone := view.NamesOf(lists.Filter(c.v.NodesIn(view.Member, view.Apart, view.Stopped, view.Unreadable, view.Unreachable), mayBoot))
 	if len(lone) > 0 {
-		c.found.Warn(problem.CodeSecondQuorum, "", c.howToAvoidLoneQuorum(),
+		c.found.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, lone, "", c.howToAvoidLoneQuorum(),
 			"if %s boots while the cluster network is down, it has quorum by itself, which causes a split brain", problem.OrList(lone))
 	}
 }
@@ -220,7 +227,8 @@ func (c *planCheck) warnOfOlderSurvivor() {
 		}
 	}
 	if len(staying) == 1 && staying[0].Facts.SeenState().Version < newest {
-		c.found.Warn(problem.CodeQuorum, staying[0].Name, howto.Step("Do not repair the network until this command has finished"),
+		c.found.AddNote(problem.Harmless("the partitions can meet without this command too, and it stops the other one"),
+			problem.CodeQuorum, staying[0].Name, howto.Step("Do not repair the network until this command has finished"),
 			"corosync has a lower config_version than the other partition, and may exit if the two meet")
 	}
 }
@@ -251,7 +259,7 @@ func (c *planCheck) warnOfUnreadNodes() {
 // warnOfUnmodelled warns if a plan changes votes or membership under settings that the checker does not take into account.
 func (c *planCheck) warnOfUnmodelled() {
 	if keys := c.model.Unmodelled(); len(keys) > 0 && slices.ContainsFunc(c.plan.StepActs(), quorumcheck.ChangesVotes) && !c.plan.StopsAll() {
-		c.found.Warn(problem.CodeQuorum, "", howto.If("Afterwards, check the votes", howto.Tool("status")),
+		c.found.AddHarm(problem.Outage, problem.CodeUnreadSetting, keys, "", howto.If("Afterwards, check the votes", howto.Tool("status")),
 			"cannot predict the effect on quorum, because clusterctl does not take %s into account", problem.AndList(keys))
 	}
 }

@@ -135,12 +135,11 @@ func TestExpectedIsRefusedBesideAQuoratePartition(t *testing.T) {
 func TestOnlyOneHalfOfAnEvenSplitGetsQuorum(t *testing.T) {
 	onCluster(t, 4, func(t *testing.T, s *site) {
 		s.cutOff("n3", "n4")
-		task, err := s.client.Expected(t.Context(), seed("n3"), 2)
-		if err != nil || !task.Plan.Notes.HasCode(problem.CodeSecondQuorum, "") {
-			t.Fatalf("want a warning of the other half, got %v", err)
+		if _, err := s.client.Expected(t.Context(), seed("n3"), 2); err != nil {
+			t.Fatal(err)
 		}
 
-		_, err = s.client.Expected(t.Context(), seed("n1"), 2)
+		_, err := s.client.Expected(t.Context(), seed("n1"), 2)
 		wantFirst(t, err, problem.CodeSecondQuorum)
 		s.wantQuorate(t, "n3", "n4")
 	})

@@ -29,6 +29,7 @@ import (
 // findCorosyncFaults leaves out the faults that another one explains: if a node is down, its links are down too.
 func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names map[node.ID]string, parts []*view.Partition) []finding.Finding {
 	ps := splitbrain.Find(v)
+	diagnoseOperations(&ps, v.AfterMissedRollbacks()) // it blocks every other repair
 	diagnoseQuorum(&ps, v, s, parts)
 	if len(parts) > 1 {
 		diagnoseSplit(&ps, v, s, parts)
@@ -48,10 +49,8 @@ func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names
 	diagnoseMembers(&ps, v, s, names, parts)
 	diagnoseConfig(&ps, v, s, conf)
 
-	var later problem.Problems
-	diagnoseOperations(&later, v.AfterMissedRollbacks())
-	all := slices.Concat(finding.OfAll(advice.MergeNotRoot(v, ps)), findDownLinks(v, s), findSilentDevices(v), finding.OfAll(later))
-	return withHalfAdded(withLockedOut(all, v), v)
+	all := slices.Concat(finding.OfAll(advice.MergeNotRoot(v, ps)), findDownLinks(v, s), findSilentDevices(v))
+	return withHalfAdded(withOutdated(all, v), v)
 }
 
 // runDoctor returns the remedy for a problem whose cause status does not look for.
@@ -65,7 +64,7 @@ func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view
 	case len(parts) == 0 && !advice.CheckProvider(ps, v): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
-	case len(parts) == 0 && !v.HaveOneFile():
+	case len(parts) == 0 && !v.AsIfUpdated().HaveOneFile():
 		ps.Add(problem.CodeNotQuorate, "", advice.WhoseFile(v),
 			"corosync is not running on any reachable node, and corosync.conf differs between the nodes")
 	case len(parts) == 0:
@@ -153,7 +152,7 @@ func unlistedPartitions(parts []*view.Partition) []*view.Node {
 }
 
 func notQuorateRemedy(v *view.View) howto.Remedy {
-	down := view.NamesOf(slices.DeleteFunc(v.NodesIn(view.Stopped), v.IsNewMachine))
+	down := view.NamesOf(slices.DeleteFunc(v.AsIfUpdated().NodesIn(view.Stopped), v.IsNewMachine))
 	if len(down) > 0 {
 		return howto.Step("Start corosync on "+problem.AndList(down), howto.Tool(append([]string{"start"}, down...)...))
 	}
@@ -273,12 +272,15 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 		switch last := v.LastVersion(n.ID); {
 		case n.ID == 0 || n.Member || n.Reachable || last == 0 || last >= s.Cluster.ConfigVersion:
 		case v.LocksOut(last):
-			ps.Warn(problem.CodeOwed, n.Name, advice.HowToLetInLater(n.Name),
+			ps.Warn(problem.CodeOwed, n.Name, advice.HowToUpdateLater(n.Name),
 				"the node missed a configuration change and is locked out, so it can boot without disturbing the cluster")
 		default:
-			ps.Warn(problem.CodeOwed, n.Name, advice.SyncFirst(n.Name),
-				"the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
-				last, s.Cluster.ConfigVersion, text.OrNothing("; ", v.OldFileDanger()))
+			danger, remedy := v.OldFileDanger(), advice.HowToUpdateLater(n.Name)
+			if danger != "" {
+				remedy = howto.Join(advice.SyncFirst(n.Name), advice.HowToLockOut(v, n.Name))
+			}
+			ps.Warn(problem.CodeOwed, n.Name, remedy, "the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
+				last, s.Cluster.ConfigVersion, text.OrNothing("; ", danger))
 		}
 	}
 	for _, p := range parts {
@@ -299,6 +301,7 @@ func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[no
 // NamesWithOddKey returns the nodes whose authkey is not that of the majority. Nodes that have missed
 // a change, or that have no usable key, do not count for a majority.
 func NamesWithOddKey(v *view.View) []string {
+	v = v.AsIfUpdated()
 	keys := v.NamesByKey()
 	if len(keys) < 2 {
 		return nil

@@ -221,6 +221,7 @@ func TestStatusWarnsOfANodeThatWouldBootWithAnOldFile(t *testing.T) {
 	w.Die("n3")
 	v := w.ExaminedView(t)
 	for _, n := range v.Nodes[:2] {
+		n.Facts.DLM = true
 		n.Facts.Runtime.Cmap["totem.config_version"] = quorum.Value{Type: "u64", Text: "2"}
 		n.Facts.Runtime.Cmap["runtime.members.3.config_version"] = quorum.Value{Type: "u64", Text: "1"}
 	}

@@ -48,12 +48,30 @@ func ReleaseStep(names, witnesses []string) node.Step {
 	}
 }
 
-// ReleaseLeftSteps return ReleaseStep for those of the listed nodes on which a return from parking has left services held.
+// HoldSteps return the step that keeps the cluster's services from starting on those of the listed nodes that have no hold yet.
+func HoldSteps(v *view.View, names []string) []node.Step {
+	if names = lists.Filter(names, func(name string) bool { return !v.Node(name).Facts.IsParked }); len(names) == 0 {
+		return nil
+	}
+	return []node.Step{{
+		ID: "hold", What: "keep the cluster services from starting on " + problem.AndList(names), Class: node.ClassPrepare,
+		Do:   node.ActOn(names, HoldOp(v, names)),
+		Undo: []node.Act{node.ActOn(names, op.ReleaseAllUnits())},
+	}}
+}
+
+// ReleaseLeftSteps return ReleaseStep for those of the listed nodes whose services are held, by HoldSteps or by an unfinished
+// return from parking. A stopped node that fails to join is held again.
 func ReleaseLeftSteps(v *view.View, names []string) []node.Step {
 	if names = lists.Filter(names, func(name string) bool { return v.Node(name).Facts.IsParked }); len(names) == 0 {
 		return nil
 	}
-	return []node.Step{ReleaseStep(names, nil)}
+
+	release := ReleaseStep(names, nil)
+	if stopped := lists.Filter(names, func(name string) bool { return !view.IsActive(v.Node(name)) }); len(stopped) > 0 {
+		release.Undo = []node.Act{node.ActOn(stopped, HoldOp(v, stopped))}
+	}
+	return []node.Step{release}
 }
 
 // parkOps hold the services first, so that a reboot at any later moment leaves them off. Then they stop all again,

@@ -81,7 +81,6 @@ func Add(s AddSpec, v *view.View, facts []*node.Facts, key []byte, handover pace
 			a.startReturningNodes,
 			a.listNewNodes,
 			a.roll.dropTwoNode(),
-			a.roll.lockOutAbsent,
 			a.startCompanions,
 		)
 	})
@@ -102,7 +101,8 @@ func (a *adding) beginPlan(s AddSpec, notes problem.Problems, rollouts int) {
 
 	for _, link := range view.MonitoredLinks(a.v.EffectiveConfig()) {
 		if len(a.roll.members) > 1 && !slices.Contains(a.roll.linksAfter, link) {
-			a.plan.Notes.Warn(problem.CodeLinkDown, "", howto.Step("Check where the link is down", howto.Tool("status")),
+			a.plan.Notes.AddNote(problem.Harmless("the link was down before, and another one connects the members"),
+				problem.CodeLinkDown, "", howto.Step("Check where the link is down", howto.Tool("status")),
 				"link %d is down between some members, so clusterctl will not wait for it to come up", link)
 		}
 	}
@@ -396,7 +396,8 @@ func (a *adding) undoListing(c confChange, nodes []corosyncconf.Node) (undoSwap,
 	forget := a.forgetActs(nodes)
 
 	quorum := a.v.Conf.Config().Quorum
-	if quorum.Device != nil && quorum.Device.Algorithm != "lms" { // with lms, a single member does not need their votes
+	// With ffsplit and an odd number of nodes, a member that fails would take quorum with it once the new node has stopped.
+	if quorum.Device != nil && quorum.Device.Algorithm != "lms" && len(c.conf.Config().Nodes)%2 == 1 {
 		return slices.Concat(a.unlistWhileRunning(c, nodes), stop, forget), nil
 	}
 	if quorum.Device == nil && quorum.LastManStanding {
@@ -437,7 +438,8 @@ func (a *adding) unlistWhileRunning(c confChange, nodes []corosyncconf.Node) []n
 	c.reloadBack.Postcondition.Gone = idsOf(nodes)
 	if !a.v.HasDeviceVotes() && view.NeedsDeviceVotes(c.conf.Config(), a.roll.members) {
 		c.reloadBack.Postcondition.Quorate = false // it returns with the next act
-		a.plan.Notes.Warn(problem.CodeQuorum, "", howto.Step("To find out why it is not voting, run", howto.Tool("qdevice", "status")),
+		a.plan.Notes.AddHarm(problem.Outage, problem.CodeQuorum, c.stayed, "",
+			howto.Step("To find out why it is not voting, run", howto.Tool("qdevice", "status")),
 			"a rollback would cause a brief loss of quorum, because the quorum device is not voting on all members")
 	}
 	// Reload from the last member. That delays the exchange of expected votes until the new nodes have left.

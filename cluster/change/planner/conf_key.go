@@ -39,7 +39,7 @@ func (s ConfSpec) checkKey(v *view.View, ps *problem.Problems, wanted *corosyncc
 		return
 	}
 	if !s.installsFirstKey(v, wanted) {
-		advice.CheckSameKey(ps, v, wanted)
+		advice.CheckSameKey(ps, v.AsIfUpdated(), wanted)
 		return
 	}
 	if owners := lists.Filter(v.Names(), func(name string) bool { return v.Node(name).Facts.Key.Exists }); len(owners) > 0 {

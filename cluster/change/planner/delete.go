@@ -220,7 +220,6 @@ func newDeleting(s DeleteSpec, v *view.View, p *node.Plan, leaving []*view.Node,
 
 	// A leaving node that does not run corosync needs no new file.
 	d.roll.leaveOut(func(name string) bool { return view.IsAmong(d.down, name) })
-	p.KeepsKey = s.KeepKey
 	d.roll.leaving = view.NamesOf(leaving)
 	if s.NewKey != nil {
 		d.key = checkRekey(v, &p.Notes, d.leaving())
@@ -328,12 +327,21 @@ func (d *deleting) cleanUp() error {
 	return nil
 }
 
-// changeKey gives the remaining nodes a new authkey, which the removed nodes do not know.
+// changeKey gives the remaining nodes a new authkey, which the removed nodes do not know. It would lock out the nodes that
+// are offline, which only key rotate does.
 func (d *deleting) changeKey() error {
-	if d.key.changes {
-		d.roll.newKey = d.spec.NewKey
+	if !d.key.changes {
+		return nil
 	}
-	return d.roll.lockOutAbsent()
+
+	absent := view.NamesOf(d.roll.absentNodes())
+	if len(absent) == 0 {
+		return d.roll.planRekey(d.spec.NewKey)
+	}
+	d.plan.Notes.AddUndone(problem.CodeKeyOwed, "", howto.Step("Rotate the authkey once all nodes are reachable", howto.Tool("key", "rotate")),
+		"the authkey known to %s will not be rotated, because %s %s unreachable",
+		problem.AndList(d.roll.leaving), problem.AndList(absent), text.SingularOrPlural(len(absent), "is", "are"))
+	return nil
 }
 
 // commitText describes the commit point that is reached once the nodes have left.

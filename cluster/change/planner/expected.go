@@ -70,14 +70,15 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 		return p, nil
 	}
 
-	p.Notes.Warn(problem.CodeExpected, "", howto.None,
+	p.Notes.AddNote(problem.Harmless("each later command forecasts what its reload does to quorum"), problem.CodeExpected, "", howto.None,
 		"this change is temporary: the expected votes will revert to the value from corosync.conf when corosync is reloaded or restarted")
 	if votes < status.Expected {
-		warnOfOutsiders(&p.Notes, v, part)
+		warnOfUnreadOutsiders(&p.Notes, v, part)
+		p.Steps = planHoldOfOutsiders(p, v, part)
 	}
 
 	if unread := lists.Without(v.NamesIn(part), view.NamesOf(part.Seen)); votes > status.Expected && !after.Quorate && len(unread) > 0 {
-		p.Notes.Warn(problem.CodeQuorum, "", howto.None,
+		p.Notes.AddHarm(problem.Outage, problem.CodeQuorum, unread, "", howto.None,
 			"if %s has quorum because it expects fewer votes, it will lose quorum", problem.OrList(unread))
 	}
 
@@ -85,13 +86,13 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	names := node.MemberNames(members)
 	act.Postcondition.Quorate = after.Quorate
 	undo := node.Act{Nodes: names, One: true, Ops: []op.Op{op.TryExpectVotes(status.Expected)}}
-	p.Steps = []node.Step{{
+	p.Steps = append(p.Steps, node.Step{
 		ID:    "expect",
 		What:  fmt.Sprintf("set expected votes to %d on %s", votes, problem.AndList(names)),
 		Class: node.ClassReload,
 		Do:    act,
 		Undo:  []node.Act{undo},
-	}}
+	})
 
 	if gainsQuorum {
 		// pmxcfs notices the quorum a moment later, and the next command may need it.
@@ -205,48 +206,6 @@ func checkAskedIsPlaced(ps *problem.Problems, v *view.View) {
 				howto.Say(fmt.Sprintf("Make sure that corosync is stopped on %s, then use -H to select a node in the partition you want to change.", n.Name)),
 				"%s is up and may be in another partition: %s", n.Name, causes[0].Message)
 		}
-	}
-}
-
-// warnOfOutsiders says how each node outside a partition that expects fewer votes could come to have its own quorum.
-func warnOfOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
-	var running, stopped, unreachable []string
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		if n.Conf == nil || part.Has(n) {
-			continue
-		}
-
-		switch v.StateOf(n) {
-		case view.Member, view.Apart:
-			running = append(running, n.Name)
-		case view.Stopped:
-			stopped = append(stopped, n.Name)
-		case view.Unreachable:
-			unreachable = append(unreachable, n.Name)
-		case view.Unreadable:
-			ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, []string{n.Name}, "",
-				howto.Step(fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain", n.Name)),
-				"%s is up and may be in another partition: %s", n.Name, view.WhyUnplaced(n))
-		}
-	}
-
-	if len(unreachable) > 0 {
-		names := problem.NamesOrCount(unreachable)
-		ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, unreachable, "",
-			howto.Step("To avoid a split brain, make sure that no separate cluster is running on "+names),
-			"quorum will no longer require the votes of %s, which cannot be reached", names)
-	}
-	if len(running) > 0 {
-		ps.Warn(problem.CodeSecondQuorum, "",
-			howto.If("To avoid a split brain, stop corosync there", howto.Tool(append([]string{"stop"}, running...)...)),
-			"quorum will no longer require the votes of %s, where corosync is running in another partition", problem.NamesOrCount(running))
-	}
-	if len(stopped) > 0 {
-		ps.Warn(problem.CodeSecondQuorum, "",
-			howto.If("To avoid a split brain, do not boot or start these nodes by hand while the network is down. Instead, run",
-				howto.Tool(append([]string{"start"}, stopped...)...)),
-			"quorum will no longer require the votes of %s, where corosync is stopped", problem.NamesOrCount(stopped))
 	}
 }
 

@@ -28,8 +28,8 @@ const rejoinTime = 20 * time.Second
 // then encrypts with the new one, and then drops the old one (exec/cfg.c of
 // corosync 3.1, message_handler_req_exec_cfg_reconfig_crypto). A member whose
 // reload fails breaks the ring for all. So everything that a reload reads is
-// tested on every node first. The change is refused unless every node can be
-// reached: none may be left behind with the old key.
+// tested on every node first. An offline node is left behind with the old key: see
+// checkLockOut.
 //
 // The members do not wait for each other. A member that reads its files a
 // moment later misses what the others already send with the new key. Its own
@@ -62,26 +62,21 @@ func RotateKey(key []byte, v *view.View) (*node.Plan, error) {
 
 		p.Notes = slices.Concat(p.Notes, advice.CompareCsync2Without(v, gone))
 		r.addSteps(steps...)
+		if err := r.checkLockOut(); err != nil {
+			return nil, err
+		}
 		return r, r.planRekey(key)
 	})
 }
 
-// checkRotation checks that the cluster can change its key, and that every node can be reached.
+// checkRotation checks that the cluster can change its key, and that every node which is up can be reached.
 func checkRotation(v *view.View) problem.Problems {
 	var ps problem.Problems
 	CheckReadyForChange(v, &ps, false)
 	for _, n := range advice.CheckRekeyable(&ps, v, nil) {
-		p := problem.OfNode(n.Name, n.Err)
-		switch v.StateOf(n) {
-		case view.Member, view.Apart, view.Unreadable: // it is up, so only the cause matters
-			if ps.HasCode(p.Code, p.Node) {
-				continue
-			}
-		case view.Stopped, view.Unreachable:
-			p.Message = "the node is unreachable and would be locked out by a new authkey: " + p.Message
-			p.SetRemedy(howToBringBack(v, n.Name))
+		if p := problem.OfNode(n.Name, n.Err); v.StateOf(n) != view.Unreachable && !ps.HasCode(p.Code, p.Node) {
+			ps = append(ps, p)
 		}
-		ps = append(ps, p)
 	}
 	return ps
 }
@@ -157,11 +152,8 @@ func (r *rollout) planRekey(key []byte) error {
 // stageKeyStep returns the step that stages a new key together with its configuration. old is the
 // hash of the present key.
 func (r *rollout) stageKeyStep(c confChange, key op.File, old string) node.Step {
-	c.stageUndo = []op.Op{key.Unstage()}
-	if r.locksOut {
-		c.stageOps = []op.Op{op.NoteKeyVersion(key.Hash, c.conf.ConfigVersion())}
-		c.stageUndo = append(c.stageUndo, op.RestoreFile(op.KeyVersionPath))
-	}
+	c.stageOps = []op.Op{op.NoteKeyVersion(key.Hash, c.conf.ConfigVersion())}
+	c.stageUndo = []op.Op{key.Unstage(), op.RestoreFile(op.KeyVersionPath)}
 
 	var first []op.Op
 	if len(r.members) > 0 {

@@ -16,7 +16,6 @@ import (
 	"clusterctl/cluster/access/local"
 	"clusterctl/cluster/assess/status"
 	"clusterctl/cluster/change/planner"
-	"clusterctl/cluster/format/crm"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/op"
@@ -224,9 +223,6 @@ func TestRotateRefuses(t *testing.T) {
 		code problem.Code
 		want string
 	}{
-		{"a node that is away", func(w *clustertest.World, _ *view.View) { w.Die("n3") }, problem.CodeFailed,
-			"n3: the node is unreachable and would be locked out by a new authkey: no route; Bring n3 back online first. " +
-				"If n3 has failed permanently, remove it: clusterctl delnode --offline n3"},
 		{"no encryption", everywhere("crypto_cipher: aes256\n    crypto_hash: sha256", "crypto_cipher: none\n    crypto_hash: none"), problem.CodeKeyUnused,
 			"cluster traffic is not encrypted, so the authkey is not used; " +
 				"To enable encryption, use the knet transport and set totem.crypto_cipher and totem.crypto_hash."},
@@ -348,10 +344,7 @@ func TestDelnodeSaysWhyTheKeyStays(t *testing.T) {
 		want string // "": nothing is said
 		owes bool
 	}{
-		{"a node is away that could act by itself", func(w *clustertest.World, v *view.View) {
-			w.Die("n4")
-			v.Nodes[0].Facts.Pacemaker = &crm.State{ActsWithoutQuorum: true}
-		},
+		{"a node is away", func(w *clustertest.World, _ *view.View) { w.Die("n4") },
 			"the authkey known to n3 will not be rotated, because n4 is unreachable; " +
 				"Rotate the authkey once all nodes are reachable: clusterctl key rotate", true},
 		{"corosync cannot", func(_ *clustertest.World, v *view.View) {

@@ -74,7 +74,6 @@ func Park(s ParkSpec, v *view.View, guests guest.Inventory) (*node.Plan, error) 
 			d.removeRunningNodes,
 			d.roll.unpinVotes,
 			d.roll.dropTwoNode(),
-			d.roll.lockOutAbsent,
 			d.parking.finish,
 		)
 	})

@@ -31,9 +31,14 @@ func CheckReadyIgnoringAddresses(v *view.View, ps *problem.Problems, force bool)
 		return
 	}
 
+	// All else that is wrong with outdated nodes follows from that.
+	*ps = append(*ps, advice.OutdatedProblems(v)...)
+	hasOutdated := len(v.Outdated()) > 0
+	v = v.AsIfUpdated()
+
 	parts := view.Partitions(v)
 	isWhole := advice.CheckOnePartition(v, ps, parts)
-	if isWhole && !parts[0].IsQuorate() && !force {
+	if isWhole && !parts[0].IsQuorate() && !force && !hasOutdated {
 		ps.Add(problem.CodeNotQuorate, "", howToRegainVotes(v), "the cluster is not quorate")
 	}
 
@@ -72,7 +77,7 @@ func checkAnswers(ps *problem.Problems, v *view.View) bool {
 // corosync runs there.
 func checkInSync(v *view.View, ps *problem.Problems, n *view.Node, files advice.FileChecker) {
 	if v.IsNewMachine(n) {
-		ps.Report(false, v.NewMachine(n))
+		*ps = append(*ps, v.NewMachine(n))
 		return
 	}
 

@@ -47,14 +47,10 @@ type rollout struct {
 	back        uint64 // the version under which the next rollout is undone
 	top         uint64 // the highest version of all, including those for the rollback
 	count       int    // number of rollouts planned so far
+	extraUndos  int    // how many of them are undone in two reloads: see undoVotesFirst
 
 	joining []*node.Facts // the machines that become nodes
 	leaving []string      // the nodes that are removed or parked
-
-	// See lockOutAbsent.
-	newKey       []byte // the key that the plan changes to even if no node is absent; nil: it has no other reason
-	isKeyDecided bool
-	locksOut     bool
 
 	// See forecast.
 	model  *quorumcheck.Cluster
@@ -116,22 +112,14 @@ func (r *rollout) addCommitPoint(reached string) {
 // planTwice calls plan twice, so plan must do the same each time. The first
 // call shows how many rollouts there are. With that number, the second call
 // gives each the right version for its rollback. planTwice also fills in what
-// all such plans have in common, and locks out the nodes that miss the change.
+// all such plans have in common.
 func planTwice(plan func(rollouts int) (*rollout, error)) (*node.Plan, error) {
-	planAll := func(rollouts int) (*rollout, error) {
-		r, err := plan(rollouts)
-		if err != nil {
-			return nil, err
-		}
-		return r, r.lockOutAbsent()
-	}
-
-	trial, err := planAll(0)
+	trial, err := plan(0)
 	if err != nil {
 		return nil, err
 	}
 
-	r, err := planAll(trial.count)
+	r, err := plan(trial.count + trial.extraUndos)
 	if err != nil {
 		return nil, err
 	}
@@ -154,12 +142,12 @@ func (r *rollout) finishPlan() error {
 
 	var ps problem.Problems
 	checkWatchdogs(&ps, v, r.conf, r.joining)
-	r.checkUnversionedNodes(&ps)
 	if err := ps.Err(); err != nil {
 		return err
 	}
 
 	p.Notes = append(p.Notes, ps...)
+	r.noteAbsentNodes()
 
 	pacemaker.WarnOfDLMAddresses(p, v, r.conf.Config())
 	r.warnOfSharedNICs()

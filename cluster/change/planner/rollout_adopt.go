@@ -2,14 +2,11 @@ package planner
 
 import (
 	"slices"
-	"strings"
 
-	"clusterctl/cluster/advice"
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/problem"
 	"clusterctl/corosyncconf"
-	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
 
@@ -70,31 +67,5 @@ func expectCommonFile(v *view.View, p *node.Plan) {
 		if baseline := p.Seen[n.Name].Baseline; baseline != nil {
 			baseline.Content = common.Baseline().Content
 		}
-	}
-}
-
-// checkUnversionedNodes refuses to change the nodes or votes while a node is offline whose file has no config_version. corosync
-// lets that node rejoin, and it would then count differently from the others.
-func (r *rollout) checkUnversionedNodes(ps *problem.Problems) {
-	after := r.conf.Config()
-	away := lists.Filter(r.view.NodesIn(view.Unreadable, view.Unreachable), func(n *view.Node) bool {
-		return !n.IsRead() && view.HasNodeID(after.Nodes, n.Conf.ID) && r.view.LacksVersion(n)
-	})
-	if len(away) == 0 || r.locksOut {
-		return
-	}
-
-	changes := corosyncconf.Compare(r.view.Conf, r.conf, r.view.Release())
-	i := slices.IndexFunc(changes, func(c corosyncconf.Change) bool {
-		return c.Effect != corosyncconf.NoEffect && (c.Node || strings.HasPrefix(c.Path, "quorum.") || strings.HasSuffix(c.Path, ".quorum_votes"))
-	})
-	if i < 0 {
-		return
-	}
-	for _, n := range away {
-		remedy := howto.Join(advice.HowToReach(r.view, n, howto.Step("Bring the node back online first")), howToRemoveDead(r.view, view.NamesOf(away)...))
-		ps.Report(r.force, problem.New(problem.Error, problem.CodeOwed, n.Name, remedy,
-			"the node's corosync.conf has no config_version, so it would rejoin without this change (%s) and count votes differently",
-			changes[i].Words))
 	}
 }

@@ -24,9 +24,10 @@ type confChange struct {
 	replaces string // the hash of the nodes' file; "": each has the file with which the operation began
 	adoption string // see describeAdoption
 
-	stayed     []string // the members that the rollback keeps
-	reload     node.Act // makes the members load conf
-	reloadBack node.Act // makes those that stay load undo
+	stayed     []string   // the members that the rollback keeps
+	reload     node.Act   // makes the members load conf
+	reloadBack node.Act   // makes those that stay load undo
+	undoReload []node.Act // see undoVotesFirst
 
 	// The extras.
 	stageOps, stageUndo []op.Op             // come last in stage, and in its undo
@@ -99,6 +100,9 @@ func (r *rollout) beginChange(what string, conf *corosyncconf.File) (confChange,
 	c.stayed = node.MemberNames(stayed)
 	c.reload = r.forwardReload(c, chosen.forward)
 	c.reloadBack = r.rollbackReload(c, stayed, chosen.back)
+	if c.undoReload, err = r.undoVotesFirst(c); err != nil {
+		return c, err
+	}
 
 	r.conf = c.conf
 	r.linksBefore = r.linksAfter
@@ -131,6 +135,33 @@ func (r *rollout) rollbackReload(c confChange, members []node.Member, first []op
 		act.Carry = oldLinks // even if that link was briefly down when the plan was made
 	}
 	return act
+}
+
+// undoVotesFirst returns the acts that take back the votes of a third node or a quorum device before the rollback restores
+// two_node. If one reload did both and reached only one side of a split, that side would have quorum by two_node, and the
+// other by the old votes. The acts are a precaution, which the rollback skips if quorum needs those votes by then.
+func (r *rollout) undoVotesFirst(c confChange) ([]node.Act, error) {
+	conf := c.conf.Config()
+	hasThirdVoter := conf.CountVoters() > 2 && len(r.members) > 2 || conf.DeviceVotes() > 0 && len(r.members) > 1
+	if !c.undo.Config().Quorum.TwoNode || !hasThirdVoter {
+		return nil, nil
+	}
+
+	pair := c.undo.Clone()
+	if err := pair.SetTwoNode(false); err != nil {
+		return nil, fmt.Errorf("failed to edit corosync.conf: %w", err)
+	}
+	pair, err := setVersion(pair, r.back)
+	if err != nil {
+		return nil, err
+	}
+	r.back--
+	r.extraUndos++
+
+	file := r.plan.ConfFile(pair)
+	reload := r.reloadAct(r.members, file.Hash, r.confIsLoaded(pair), usualRollbackOps(conf, pair.Config())...)
+	reload.Soft = true
+	return []node.Act{node.ActOn(r.nodes, file.Put()), reload}, nil
 }
 
 // planChange adds the steps of the change that was begun last.
@@ -210,7 +241,7 @@ func (r *rollout) reloadSteps(c confChange, what string) []node.Step {
 	if len(r.members) == 0 {
 		return nil
 	}
-	reload := node.Step{ID: r.stepID("reload"), What: what, Class: node.ClassReload, Do: c.reload}
+	reload := node.Step{ID: r.stepID("reload"), What: what, Class: node.ClassReload, Do: c.reload, Undo: c.undoReload}
 	return view.InPhase(c.phase, r.withPublish(reload, c.is.Hash, c.was.Hash)...)
 }
 

@@ -232,7 +232,7 @@ func (r *rollout) checkOrder(what string, o order) error {
 	if r.force || r.isLastSpareVote(o.losses) {
 		view.NoteLowest(r.plan, loss.Tally)
 		if loss.IsBrief {
-			r.plan.Notes.Warn(problem.CodeQuorum, "", howto.None,
+			r.plan.Notes.AddHarm(problem.Outage, problem.CodeQuorum, loss.Nodes, "", howto.None,
 				"a node will lose quorum for a moment, until corosync has lowered the expected votes")
 		}
 		return nil

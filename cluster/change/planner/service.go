@@ -131,21 +131,23 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 	running := v.RunningMembers(nil)
 	warnOfApart(&p.Notes, v, nodes)
 	if s.All && s.startsInTurn(v, stopped) {
-		p.Notes.Warn(problem.CodeExpected, "",
+		p.Notes.AddNote(problem.Harmless("a node that does not join fails the command"), problem.CodeExpected, "",
 			howto.If("If that happens, start the remaining nodes by name", howto.Tool("start", "NODE...")),
 			"%s could form their own quorum, so they will start one at a time; if one does not join, those after it stay stopped",
 			problem.NamesOrCount(node.MemberNames(stopped)))
 	}
 	switch {
 	case len(stopped) > 0 && !onStarted.Quorate:
-		p.Notes.Warn(problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
+		p.Notes.AddNote(problem.Harmless("a start takes no quorum away; the checker finds those that do"),
+			problem.CodeQuorum, "", howToGainQuorum(v, stopped[0].Name, after.Votes),
 			"the cluster will not be quorate (%d of %d votes, %d required)%s",
 			onStarted.Votes, onStarted.Expected, onStarted.Quorum, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(members))))
 		for _, m := range stopped {
 			pacemaker.WarnOfLostCorosync(&p.Notes, v.Node(m.Name))
 		}
 	case len(stopped) == 0 && len(running) > 0 && !v.IsQuorate():
-		p.Notes.Warn(problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
+		p.Notes.AddNote(problem.Harmless("the cluster had no quorum before"),
+			problem.CodeNotQuorate, "", howToGainQuorum(v, running[0].Name, before.Votes),
 			"corosync is running, but the cluster is not quorate (%d of %d votes present)%s",
 			before.Votes, before.Expected, text.OrNothing("; missing nodes: ", problem.AndList(v.NodesWithout(running))))
 	}
@@ -170,15 +172,19 @@ func checkStart(ps *problem.Problems, s ServiceSpec, v *view.View) (nodes []stri
 	advice.CheckNothingPending(ps, v)
 
 	for _, n := range ChooseNodes(s, ps, v, "start") {
-		if s.All && n.Facts == nil { // it may be running already: see NotStarted
-			ps.Report(true, problem.OfNode(n.Name, n.Err))
+		if s.All && n.Facts == nil {
+			noteUnreadInStart(ps, v, n)
 			continue
 		}
 		if !advice.CheckUsable(n, ps) {
 			continue
 		}
 		if v.IsNewMachine(n) {
-			ps.Report(s.All, v.NewMachine(n))
+			reinstalled := v.NewMachine(n)
+			if s.All {
+				reinstalled = reinstalled.AsUndone()
+			}
+			*ps = append(*ps, reinstalled)
 			continue
 		}
 
@@ -237,7 +243,7 @@ func membersAfterStart(v *view.View, starting []node.Member) []node.Member {
 func warnOfApart(ps *problem.Problems, v *view.View, nodes []string) {
 	for _, n := range v.NodesIn(view.Apart) {
 		if v.IsQuorate() && slices.Contains(nodes, n.Name) {
-			ps.Warn(problem.CodePartition, n.Name, howto.Step("To find the cause, run", howto.Tool("doctor")),
+			ps.AddUndone(problem.CodePartition, n.Name, howto.Step("To find the cause, run", howto.Tool("doctor")),
 				"corosync is already running, but the node is cut off from the quorate partition")
 		}
 	}
@@ -366,52 +372,27 @@ func warnOfUnreadQuorum(ps *problem.Problems, v *view.View, stopping []string) {
 		isCountedAsGone := p.IsQuorate() && (!n.IsRead() || slices.Contains(stopping, n.Name))
 		return isAffected && !isCountedAsGone && !slices.Contains(p.Seen, n)
 	}
-	if unsure := lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum); len(unsure) > 0 {
-		warning := problem.New(problem.Warning, problem.CodeQuorum, "", howto.None,
-			"cannot tell whether this stop takes quorum away from %s, whose state cannot be read", problem.NamesOrCount(view.NamesOf(unsure)))
-		losers := view.NamesOf(unsure)
-		if v.IsQuorate() { // otherwise a node that stops may have the only quorum
-			losers = lists.Without(losers, stopping)
-		}
-		if len(losers) > 0 {
-			warning = warning.AsHarm(problem.Outage, losers...)
-		}
-		*ps = append(*ps, warning)
+	losers := view.NamesOf(lists.Filter(v.NodesIn(view.Member, view.Apart, view.Unreadable), mayLoseQuorum))
+	if v.IsQuorate() { // otherwise a node that stops may have the only quorum
+		losers = lists.Without(losers, stopping)
+	}
+	if len(losers) > 0 {
+		ps.AddHarm(problem.Outage, problem.CodeQuorum, losers, "", howto.None,
+			"cannot tell whether this stop takes quorum away from %s, whose state cannot be read", problem.NamesOrCount(losers))
 	}
 }
 
-// NotStarted returns an error for each node that a start of all nodes leaves out. The plan cannot fail for these nodes,
-// because it does not reach them, and may have no step at all. A node that the others count as a member needs no start.
-func NotStarted(v *view.View) problem.Problems {
-	var running []string
-	var left []*view.Node
-	for i := range v.Nodes {
-		switch n := &v.Nodes[i]; {
-		case n.Conf == nil:
-		case v.IsNewMachine(n), !n.IsRead() && !v.StateOf(n).IsInPartition():
-			left = append(left, n)
-		default:
-			running = append(running, n.Name)
-		}
+// noteUnreadInStart names a node that a start of all nodes does not reach. If the others count it as a member, it needs no start.
+func noteUnreadInStart(ps *problem.Problems, v *view.View, n *view.Node) {
+	cause := problem.OfNode(n.Name, n.Err)
+	if v.StateOf(n).IsInPartition() {
+		*ps = append(*ps, cause.AsNote(problem.Harmless("corosync is already running there")))
+		return
 	}
 
-	kept := "corosync is not running on any reachable node"
-	if len(running) > 0 {
-		kept = "corosync remains running on " + problem.NamesOrCount(running)
-	}
-
-	var ps problem.Problems
-	for _, n := range left {
-		if !n.IsRead() {
-			startLater := howto.If("Once the node is reachable, start it", howto.Tool("start", "--all"))
-			ps.Add(problem.CodeAbsent, n.Name, howto.Join(advice.HowToReach(v, n, howto.Step("Bring the node back online")), startLater),
-				"not started because the node is unreachable; %s", kept)
-		} else {
-			ps.Add(problem.CodeReinstalled, n.Name, v.NewMachine(n).Remedy,
-				"not started because the node has no cluster configuration; %s", kept)
-		}
-	}
-	return ps
+	startLater := howto.If("Once the node is reachable, start it", howto.Tool("start", "--all"))
+	ps.AddUndone(problem.CodeAbsent, n.Name, howto.Join(advice.HowToReach(v, n, howto.Step("Bring the node back online")), startLater),
+		"the node cannot be started: %s", cause.Message)
 }
 
 // awaitQuorum returns the step with which a start of all nodes waits for quorum if corosync runs

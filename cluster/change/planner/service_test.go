@@ -94,10 +94,14 @@ func TestAnOutdatedNodeThatKeepsRestartingIsStoppedForGood(t *testing.T) {
 	w.Settle()
 	v := w.View(t)
 	v.Nodes[2].Facts.Units["corosync-qdevice"] = node.Unit{Loaded: true, Active: "activating"}
-	commands := []string{"clusterctl stop n3", "clusterctl conf sync", "clusterctl start n3"}
-	if ps := status.New(v).Problems; len(ps) == 0 || !slices.Equal(ps[0].Remedy.Lines(), commands) {
+	if ps := status.New(v).Problems; len(ps) == 0 || !slices.Equal(ps[0].Remedy.Lines(), []string{"clusterctl start n3"}) {
 		t.Errorf("status: %v", ps)
 	}
+	back, err := planner.StartConnected(t.Context(), planner.ServiceSpec{Nodes: []string{"n3"}}, v, nil)
+	if err != nil || !op.Means(op.StopsCorosync, back.Steps[0].Do.Ops...) {
+		t.Errorf("start does not stop n3 first: %v", err)
+	}
+
 	p, err := dryrun.Stop(planner.ServiceSpec{All: true}, v)
 	if err != nil {
 		t.Fatal(err)

@@ -189,7 +189,7 @@ func (s splitSweep) run() string {
 		first, _ := s.plan.FirstToUndo(i)
 		for _, undone := range slices.Backward(s.plan.Steps[min(first, i+1) : i+1]) {
 			for _, act := range undone.Undo {
-				if found := s.splitReload(back, act); found != "" && !s.isKnownRisk(back[0], act) {
+				if found := s.splitReload(back, act); found != "" {
 					return fmt.Sprintf("undo of %s after step %s: %s", undone.ID, step.ID, found)
 				}
 				back, _ = s.model.Continue(s.plan, back, act)
@@ -197,16 +197,6 @@ func (s splitSweep) run() string {
 		}
 	}
 	return ""
-}
-
-// isKnownRisk reports whether a reload of a rollback is one of the two that docs/limits.md names. One returns to two_node. The
-// other unlists a running node beside an ffsplit device, because quorum may need its vote until then.
-func (s splitSweep) isKnownRisk(state votequorum.State, reload node.Act) bool {
-	via := s.model.IDsOf(reload.Nodes)[0]
-	file := state.FileOf(via)
-	rules := file.Config().Quorum
-	unlistsMember := slices.ContainsFunc(state.Members(via), func(id node.ID) bool { return !file.Lists(id) })
-	return rules.TwoNode && (s.hadTwoNode || s.mayGetTwoNode) || unlistsMember && rules.Device != nil && rules.Device.Algorithm == "ffsplit"
 }
 
 // splitDuring is splitReload, and also splits the members before each change of votes that precedes the reload. These reach

@@ -22,6 +22,14 @@ type SyncSpec struct {
 	From string // the node, by name or id, whose file is right; "": the file that the quorate partition runs is right
 }
 
+// withSource returns the request with the source that the nodes' records show, if there is no quorate partition to go by.
+func (s SyncSpec) withSource(v *view.View) SyncSpec {
+	if s.From == "" && !v.IsQuorate() && len(v.Outdated()) > 0 && v.AsIfUpdated().HaveOneFile() {
+		s.From = v.CurrentNode().Name
+	}
+	return s
+}
+
 // Sync plans that every reached node gets the cluster's corosync.conf and
 // key. This is for nodes that were down during a change, and for files that
 // were changed by hand. key is the cluster's authkey.
@@ -35,6 +43,7 @@ func Sync(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 		return nil, ps
 	}
 
+	s = s.withSource(v)
 	if p, err := syncWithRestart(s, v, key); p != nil || err != nil {
 		return p, err
 	}
@@ -266,7 +275,7 @@ func (sy *syncing) checkGetsFiles(ps *problem.Problems, n *view.Node, isListed b
 		return false
 	}
 	if sy.view.IsNewMachine(n) {
-		ps.Report(true, sy.view.NewMachine(n))
+		*ps = append(*ps, sy.view.NewMachine(n).AsUndone())
 		return false
 	}
 
@@ -285,7 +294,7 @@ func checkUnlisted(n *view.Node, ps *problem.Problems) {
 			"the node is a cluster member, but is not listed in the source corosync.conf")
 		return
 	}
-	ps.Warn(problem.CodeEditedConfig, n.Name,
+	ps.AddNote(problem.Harmless("the machine is no node of this cluster, and is left alone"), problem.CodeEditedConfig, n.Name,
 		howto.Join(howto.Step("Add the node", howto.Tool("add", n.Name)),
 			howto.Or("Alternatively, remove it", howto.Tool("delnode", n.Name))),
 		"skipping this node: it is not listed in the source corosync.conf")
@@ -356,8 +365,10 @@ func (sy *syncing) checkEdits(ps *problem.Problems) {
 	p.Code = problem.CodeNeedsRestart
 	// restart refuses while the files differ, or have a version that does not run. Then the
 	// reload has to come first.
-	isOnlyWarning := !u.SplitsCluster() && len(view.SyncedMembers(sy.view)) < len(u.Nodes)
-	ps.Report(isOnlyWarning, p)
+	if !u.SplitsCluster() && len(view.SyncedMembers(sy.view)) < len(u.Nodes) {
+		p = p.AsUndone()
+	}
+	*ps = append(*ps, p)
 }
 
 // isVersionAmbiguous reports whether a node of a stopped cluster has another usable file under the
@@ -406,7 +417,7 @@ func (sy *syncing) planKey(p *node.Plan, key []byte) {
 // undone.
 func (sy *syncing) planFiles(p *node.Plan, source *corosyncconf.File, key []byte) {
 	sy.planConfCopy(p, source)
-	sy.planKey(p, key) // second, so that a node which boots in between is still locked out
+	sy.planKey(p, key) // second, so that a locked-out node which boots in between stays out
 	pve.SyncConf(sy.view, p, source)
 	sy.warnOfAbsent(p, source)
 }
@@ -420,7 +431,7 @@ func (sy *syncing) planConfCopy(p *node.Plan, source *corosyncconf.File) {
 			ID:    "conf",
 			What:  fmt.Sprintf("copy corosync.conf (version %d) to %s", source.ConfigVersion(), problem.AndList(sy.confs)),
 			Class: node.ClassSwitch,
-			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(source, 0)),
+			Do:    node.ActOn(sy.confs, file.Test(), file.Put(), sy.view.RememberIDs(source, sy.view.UsedIDs().Version)),
 			Undo:  []node.Act{node.ActOn(sy.confs, op.RestoreUnlessUsed(node.ConfPath, "corosync"))},
 		})
 	}
@@ -501,7 +512,9 @@ func (sy *syncing) planReload(p *node.Plan, source *corosyncconf.File) error {
 	if len(sy.edits) > 0 {
 		p.Changes = sy.edits[0].Changes
 	}
-	return r.lockOutAfterSync(sy.nodes, is, again.ConfigVersion())
+	r.nodes, r.conf = sy.nodes, is
+	r.noteAbsentNodes()
+	return nil
 }
 
 // withColdSync adds a last resort to the refusal of a reload for lack of votes. The missing nodes may be unable to join
@@ -528,6 +541,7 @@ func (sy *syncing) withColdSync(refusals problem.Problems) problem.Problems {
 // running members, or from the node whose file is right. The result is nil if
 // there is no key.
 func SyncKey(ctx context.Context, s SyncSpec, v *view.View, nodes map[string]node.Node) ([]byte, error) {
+	s = s.withSource(v)
 	i := v.FindNode(s.From)
 	if s.From == "" || i < 0 {
 		if err := checkMembersShareKey(v); err != nil {

@@ -86,7 +86,6 @@ func Unpark(s ServiceSpec, v *view.View, parked []*view.Node, key []byte) (*node
 		return a.roll, planPhases(
 			func() error { return a.listInBatches(entries) },
 			a.roll.dropTwoNode(),
-			a.roll.lockOutAbsent,
 			func() error { return a.putBackIntoService(s) },
 		)
 	})

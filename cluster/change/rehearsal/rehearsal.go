@@ -104,7 +104,25 @@ func (c *Checker) unblocked(ctx context.Context, remedy howto.Remedy, waiting []
 		}
 		steps = append(steps, withoutOwnFlags(fix))
 	}
-	return howto.Combine(append(steps, c.OtherWays(ctx, remedy))...)
+	offered := howto.Join(steps...).Commands()
+	others := slices.DeleteFunc(c.OtherWays(ctx, remedy).Alternatives(), func(way howto.Remedy) bool {
+		return slices.ContainsFunc(way.Commands(), func(other howto.Command) bool { return isAmong(offered, other) })
+	})
+	return howto.Combine(append(steps, others...)...)
+}
+
+// isAmong reports whether one of the commands does the same as command, whichever node it asks.
+func isAmong(commands []howto.Command, command howto.Command) bool {
+	return command.ToolArgs() != nil && slices.ContainsFunc(commands, func(other howto.Command) bool {
+		return slices.Equal(withoutHost(other.ToolArgs()), withoutHost(command.ToolArgs()))
+	})
+}
+
+func withoutHost(args []string) []string {
+	if len(args) > 2 && args[0] == "-H" {
+		return args[2:]
+	}
+	return args
 }
 
 func isChange(command howto.Command) bool { return command.ToolArgs() != nil && !command.IsReadOnly() }

@@ -155,7 +155,7 @@ var faults = []fault{
 		w.Machine("n3").Stop("corosync")
 		clustertest.Replacing(w, "config_version: 1", "config_version: 0", "n3")
 	}, facts: map[string]func(*node.Facts){"n3": logged("[CMAP ] Received config version (1) is different than my config version (0)! Exiting")},
-		code: problem.CodeBehind, node: "n3", command: "clusterctl conf sync", shows: "Exiting"},
+		code: problem.CodeBehind, node: "n3", command: "clusterctl start n3", shows: "Exiting"},
 	{name: "a node that is ahead", plant: func(w *clustertest.World) { clustertest.Replacing(w, "config_version: 1", "config_version: 7", "n3") },
 		code: problem.CodeAhead, node: "n3", command: "clusterctl conf sync"},
 	{name: "a change that was not reloaded", plant: func(w *clustertest.World) {

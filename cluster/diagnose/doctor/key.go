@@ -27,7 +27,7 @@ func (d *diagnosis) findKeyFaults() {
 	isLostEverywhere := len(d.v.NodesIn(view.Stopped)) == len(d.v.Names()) && !slices.ContainsFunc(d.v.ReachedFacts(), hasKey) && d.v.HaveOneFile()
 	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
 		f := n.Facts
-		if slices.Contains(outdated, n) || d.isLockedOut(n) { // the remedy for that brings the key too
+		if slices.Contains(outdated, n) || d.isOutdated(n) { // the remedy for that brings the key too
 			return
 		}
 		bad := func(code problem.Code, format string, args ...any) *RootCause {

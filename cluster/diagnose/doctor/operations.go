@@ -40,7 +40,7 @@ func describeStart(o *operation.Operation) string {
 
 // findOpenOperations finds operations that were interrupted.
 func (d *diagnosis) findOpenOperations() {
-	for _, o := range d.v.AfterMissedRollbacks().Operations() { // findNodesWithOldKey reports the others
+	for _, o := range d.v.AfterMissedRollbacks().Operations() { // findOutdated reports the others
 		if o.State == operation.StateRunning || o.State == operation.StateBegun {
 			continue
 		}

@@ -139,7 +139,7 @@ func (r *repairing) plan(ctx context.Context) bool {
 	if r.needsDecision() || !slices.ContainsFunc(r.causes, r.covers) {
 		return false
 	}
-	isPlanned := r.killHalfAdded() && r.letIn(ctx) && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx)
+	isPlanned := r.killHalfAdded() && r.updateOutdated(ctx) && r.stopStrays(ctx) && r.mendMachines() && r.syncFiles(ctx) && r.startNodes(ctx)
 	r.addRemedies(func(c RootCause) bool { return c.isOfMember() && c.fix.verb != fixUnmask })
 	r.addRemedies(func(c RootCause) bool { return c.isOfMember() && c.fix.verb == fixUnmask }) // last, because it needs consent
 	return isPlanned && len(r.steps) > 0
@@ -391,12 +391,12 @@ func (r *repairing) chooseSource() *view.Node {
 	return source
 }
 
-// letIn brings back the nodes that are locked out, if that takes only a start. Otherwise the later steps do it.
-func (r *repairing) letIn(ctx context.Context) bool {
-	lockedOut := r.v.LockedOut()
-	hasOtherStrays := len(lists.Without(r.v.NodesIn(view.Apart), lockedOut)) > 0
-	if len(lockedOut) > 0 && !hasOtherStrays && !slices.ContainsFunc(r.causes, RootCause.isOfMachine) && !r.restartsAll {
-		names := view.NamesOf(lockedOut)
+// updateOutdated brings back the outdated nodes, if that takes only a start. Otherwise the later steps do it.
+func (r *repairing) updateOutdated(ctx context.Context) bool {
+	outdated := r.v.Outdated()
+	hasOtherStrays := len(lists.Without(r.v.NodesIn(view.Apart), outdated)) > 0
+	if len(outdated) > 0 && !hasOtherStrays && !slices.ContainsFunc(r.causes, RootCause.isOfMachine) && !r.restartsAll {
+		names := view.NamesOf(outdated)
 		r.addFix(ctx, "Bring "+problem.NamesOrCount(names)+" back with the current corosync.conf and authkey", fix{verb: fixStart, nodes: names})
 	}
 	return true

@@ -28,7 +28,7 @@ var knownFaults = [...][]func(*diagnosis){
 		(*diagnosis).findShortNodelists,
 		(*diagnosis).findUnloadedEdits,
 		(*diagnosis).findOverwrittenFiles,
-		(*diagnosis).findNodesWithOldKey,
+		(*diagnosis).findOutdated,
 		(*diagnosis).findOutdatedApart,
 		(*diagnosis).findOtherVersions,
 		(*diagnosis).findPVEConfDrift,

@@ -79,7 +79,7 @@ func findLaterEdit(v *view.View, source *view.Node) *view.Node {
 // findStuckNodes finds a corosync that still reports members which have dropped it long ago. That happens with udpu after
 // the node has lost its address for a while.
 func (d *diagnosis) findStuckNodes() {
-	if len(d.parts) < 2 || d.failsBelow(finding.Sync) || d.isSplitByEdit() || len(d.v.LockedOut()) > 0 {
+	if len(d.parts) < 2 || d.failsBelow(finding.Sync) || d.isSplitByEdit() || len(d.v.Outdated()) > 0 {
 		return
 	}
 

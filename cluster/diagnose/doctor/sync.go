@@ -16,7 +16,7 @@ import (
 // findOutdatedApart finds nodes that have missed a change, and run on their own.
 func (d *diagnosis) findOutdatedApart() {
 	remedy := advice.HowToRejoin(d.v)
-	for _, n := range slices.DeleteFunc(view.OutdatedApart(d.parts), d.isLockedOut) {
+	for _, n := range slices.DeleteFunc(view.OutdatedApart(d.parts), d.isOutdated) {
 		d.add(problem.CodeBehind, n, remedy,
 			"the node missed a configuration change and is running config_version %d in a separate partition", n.Facts.SeenState().Version).
 			explaining(notThere...).explaining(problem.CodeConfigDrift, problem.CodeVersionDrift, problem.CodeKeyDrift, problem.CodeDeviceSilent)
@@ -32,7 +32,7 @@ func (d *diagnosis) findOtherVersions() {
 		current = d.v.Conf.ConfigVersion() // /etc/pve decides, whatever a node has loaded
 	}
 	d.eachExamined(func(n *view.Node, s *node.Symptoms) {
-		if files.Verdict(n.Facts) != view.FileDiffers || slices.Contains(d.overwritten, n.Name) || d.fails(n, finding.Files) || d.isLockedOut(n) {
+		if files.Verdict(n.Facts) != view.FileDiffers || slices.Contains(d.overwritten, n.Name) || d.fails(n, finding.Files) || d.isOutdated(n) {
 			return
 		}
 		has := n.Facts.Conf.File.ConfigVersion()
@@ -124,13 +124,27 @@ func (d *diagnosis) findShortNodelists() {
 	}
 }
 
-// findNodesWithOldKey finds the nodes that were locked out because they missed a change.
-func (d *diagnosis) findNodesWithOldKey() {
-	for _, n := range d.v.LockedOut() {
+// findOutdated finds the nodes that cannot join because they missed a change.
+func (d *diagnosis) findOutdated() {
+	outdated := advice.OutdatedProblems(d.v)
+	if len(outdated) == 0 {
+		return
+	}
+
+	updated := d.v.AsIfUpdated()
+	afterStart, _ := updated.QuorumModel().TallyAfterStart(updated.MainIDs(), view.NamesOf(d.v.Outdated()))
+	for _, p := range outdated {
+		n := d.v.Node(p.Node)
 		remedy := howto.Step("Bring the node back with the current corosync.conf and authkey")
-		c := d.add(problem.CodeBehind, n, remedy, "%s", advice.LockedOutProblem(d.v, n).Message).
+		c := d.add(problem.CodeBehind, n, remedy, "%s", p.Message).
 			explaining(notThere...).explaining(problem.CodeBehind, problem.CodeDeviceSilent)
 		c.Hides = true // status says the same
+		if afterStart.Quorate {
+			c.explaining(problem.CodeNotQuorate, problem.CodeWaiting)
+		}
+		if s := n.Facts.Symptoms; s != nil && !view.IsActive(n) {
+			c.addEvidence(lastLogLines(s, "different than my config version")...)
+		}
 		c.fixedByCommand(d.v, fix{verb: fixStart, nodes: []string{n.Name}})
 		for _, o := range d.v.Operations() {
 			if o.ID == d.v.MissedRollback(n) { // --fix takes the two parts of that start one at a time
@@ -140,8 +154,8 @@ func (d *diagnosis) findNodesWithOldKey() {
 	}
 }
 
-func (d *diagnosis) isLockedOut(n *view.Node) bool {
-	return slices.Contains(d.v.LockedOut(), n)
+func (d *diagnosis) isOutdated(n *view.Node) bool {
+	return slices.Contains(d.v.Outdated(), n)
 }
 
 // fixBySync makes --fix give a node, or all nodes, the file that the quorate partition

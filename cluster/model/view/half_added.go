@@ -2,8 +2,6 @@ package view
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 
 	"clusterctl/cluster/node"
 	"clusterctl/corosyncconf"
@@ -88,13 +86,5 @@ func (v *View) HalfAdded() (added []*Node, source *Node) {
 
 // HasLoadedNode reports whether corosync runs on a node with a nodelist that has an id.
 func HasLoadedNode(n *Node, id node.ID) bool {
-	if !IsActive(n) {
-		return false
-	}
-	for key, value := range n.Facts.Runtime.CmapValues() {
-		if strings.HasPrefix(key, "nodelist.node.") && strings.HasSuffix(key, ".nodeid") && value.Text == strconv.FormatUint(uint64(id), 10) {
-			return true
-		}
-	}
-	return false
+	return IsActive(n) && n.Facts.Runtime.ListsNode(id)
 }

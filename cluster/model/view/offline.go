@@ -69,18 +69,17 @@ func remembersOtherNode(member *node.Facts, n *Node) bool {
 	return used.Text != ""
 }
 
-// OldFileDanger describes the harm that a node can do if it starts corosync
-// with an older corosync.conf than the others run. Its corosync joins them,
-// learns that it is behind, and ends at once. Up to corosync 3.1.10, the others
-// may still count it in the groups of the programs that use corosync. Those
-// programs then wait for it (corosync pull request 828). The result is "" if
-// every node has a newer corosync.
+// OldFileDanger describes the harm that a node can do if it starts corosync with a lower config_version than the others
+// run, or returns "". Its corosync joins them, learns that it is behind, and exits at once. Up to corosync 3.1.10, the others
+// may still count it in the process groups of pmxcfs and dlm, which then wait for it (corosync pull request 828).
 func (v *View) OldFileDanger() string {
+	usesDLM := func(f *node.Facts) bool { return f.DLM || f.Units["dlm"].Running() }
 	switch {
 	case !v.hasOlderCorosync(node.Version{Major: 3, Minor: 1, Patch: 11}):
-		return ""
 	case v.IsPVE():
 		return "starting corosync with the old file endangers the whole cluster: /etc/pve can hang on all nodes until HA resets them"
+	case slices.ContainsFunc(v.ReachedFacts(), usesDLM):
+		return "starting corosync with the old file endangers the whole cluster: dlm can hang on all nodes"
 	}
-	return "starting corosync with the old file endangers the whole cluster: corosync clients such as dlm can hang on all nodes"
+	return ""
 }

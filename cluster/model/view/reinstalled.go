@@ -19,7 +19,12 @@ func (v *View) IsNewMachine(n *Node) bool {
 		return false
 	}
 	areFilesKnown := f.Knows(node.PartConf) && (f.Knows(node.PartKey) || !f.Key.Exists)
-	return areFilesKnown && !f.Conf.IsOfCluster() && v.CanReturn(*n.Conf, f)
+	return areFilesKnown && !hasOpenOperation(f) && !f.Conf.IsOfCluster() && v.CanReturn(*n.Conf, f)
+}
+
+// hasOpenOperation reports whether an operation has begun to change the node, and may have moved its files aside.
+func hasOpenOperation(f *node.Facts) bool {
+	return slices.ContainsFunc(f.Ops, func(e node.Entry) bool { return e.Touched() && e.Ended() == "" })
 }
 
 // NewMachine is the problem that such a machine is for what is done to the cluster.

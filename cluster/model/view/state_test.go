@@ -145,7 +145,11 @@ func TestDestroyOfflineWarnsOfANodeThatIsUp(t *testing.T) {
 
 func TestStartAllDoesNotMissAMember(t *testing.T) {
 	for name, a := range absences {
-		ps := planner.NotStarted(a.viewOf(t, 3))
+		p, err := planner.Start(planner.ServiceSpec{All: true}, a.viewOf(t, 3))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		ps := p.Notes.Undone()
 		if ps.HasCode(problem.CodeAbsent, "n3") != (a.state == view.Unreadable || a.state == view.Unreachable) || advises(ps, causeRemedy) != (a.state == view.Unreadable) {
 			t.Errorf("%s: %v", name, ps)
 		}
@@ -267,7 +271,9 @@ func TestWhatIfDoesNotStartANodeThatRunsApart(t *testing.T) {
 
 func TestAChangeNamesWhatKeepsANodeAway(t *testing.T) {
 	absence := absences["login refused"]
-	for _, v := range []*view.View{absence.viewOf(t, 3), withOldCorosync(absence.viewOf(t, 3))} {
+	withDLM := absence.viewOf(t, 3)
+	withDLM.Nodes[0].Facts.DLM = true
+	for _, v := range []*view.View{absence.viewOf(t, 3), withDLM} {
 		ps := said(changing(t)["conf set"](v))
 		if !ps.HasCode(problem.CodeOwed, "n3") || !advises(ps, causeRemedy) || advises(ps, "back online") {
 			t.Error(ps)

@@ -19,7 +19,8 @@ func (r Rest) Refusals(operation string, conflicts []Conflict, giveUp howto.Reme
 		ps.Add(problem.CodeChanged, c.Node, r.howToResolve(operation, c),
 			"%s was modified outside this operation, and the change cannot be merged: %s%s", c.Path, c.Reason, c.diff())
 	}
-	ps.Warn(problem.CodeUnfinished, "", giveUp, "you can also keep all files as they are and leave the operation incomplete")
+	ps.AddNote(problem.Harmless("it only adds a way out to a refusal"), problem.CodeUnfinished, "", giveUp,
+		"you can also keep all files as they are and leave the operation incomplete")
 	return ps
 }
 
@@ -107,7 +108,8 @@ func (r Result) Notes(operation string) (ps problem.Problems) {
 		}
 	}
 	for _, text := range texts {
-		ps.Warn(problem.CodeChanged, problem.NamesOrCount(nodes[text]), howto.None, "%s", text)
+		ps.AddNote(problem.Harmless("the other change is kept, or the admin has passed --force and gets a copy"),
+			problem.CodeChanged, problem.NamesOrCount(nodes[text]), howto.None, "%s", text)
 	}
 	return ps
 }

@@ -80,22 +80,7 @@ type NodeState struct {
 // readStates reads all nodes that take part in the rollback.
 func (rb *Rollback) readStates(ctx context.Context, s *session.Session) map[string]NodeState {
 	present := lists.Filter(s.Names(), func(name string) bool { return !rb.LeftOut[name] })
-	states := remote.CollectAll(present, func(name string) NodeState { return rb.readState(ctx, s, name) })
-
-	// A later operation that has locked a late node out has changed its place in the cluster too.
-	for _, other := range states {
-		since := other.Facts.KeySince
-		if !other.IsSuperseded || since.Hash != other.Key {
-			continue
-		}
-		for _, name := range rb.LateNodes {
-			if late, isRead := states[name]; isRead && late.err == nil && late.Key != since.Hash && late.fileVersion < since.Version {
-				late.IsSuperseded = true
-				states[name] = late
-			}
-		}
-	}
-	return states
+	return remote.CollectAll(present, func(name string) NodeState { return rb.readState(ctx, s, name) })
 }
 
 func (rb *Rollback) readState(ctx context.Context, s *session.Session, name string) NodeState {

@@ -62,7 +62,7 @@ func LoneStartWarning(starts []LoneStart, remedy howto.Remedy) problem.Problem {
 		names = append(names, s.Node)
 	}
 	names = lists.SortedSet(names)
-	return problem.New(problem.Warning, problem.CodeSecondQuorum, "", remedy,
+	return problem.New(problem.Error, problem.CodeSecondQuorum, "", remedy,
 		"when corosync starts on %s, it has quorum before it has joined another node, "+
 			"which causes a split brain if the cluster network is down", problem.AndList(names)).AsHarm(problem.SecondQuorum, names...)
 }

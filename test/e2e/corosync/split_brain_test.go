@@ -171,7 +171,6 @@ func TestNodeEvenSplit(t *testing.T) {
 	s.SplitOff("n3", "n4")
 	s.HasQuorumOn()
 	s.Shows(cli.ExitBad, "status")
-	s.PlansWarning(problem.CodeSecondQuorum, "", "-H", "n3", "expected", "2")
 	s.Shows(cli.ExitOK, "-H", "n3", "expected", "2", "--yes")
 	s.HasQuorumOn("n3", "n4")
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"clusterctl/cluster/node"
 	"clusterctl/internal/cli"
 	"clusterctl/internal/lists"
 	"clusterctl/test/e2e/site"
@@ -193,7 +192,7 @@ func TestNodeMemberLostMidwayIsEndedFromElsewhere(t *testing.T) {
 				if end := elsewhere.Ctl("-H", site.OneOf(random, []string{"n1", "n2"}), "op", "undo", "--yes"); !ended(end) {
 					t.Errorf("op undo: %v", end)
 				}
-				if s.On("n3", "sha256sum "+node.KeyPath) != s.On("n1", "sha256sum "+node.KeyPath) { // it missed the rollback
+				if strings.TrimSpace(s.On("n3", "systemctl is-active corosync; true")) != "active" || conf(s, "n3") != conf(s, "n1") { // it missed the rollback
 					elsewhere.Must(cli.ExitOK, "-H", "n1", "start", "n3")
 				}
 				s.Await("n3 is a member", func() bool {

@@ -62,6 +62,7 @@ func (s *Site) WatchedPart(name string, test func(*Site, *QuorumWatch)) {
 		if !s.isWhole() {
 			s.OnEach("systemctl stop corosync")
 			s.CutOff()
+			s.OnEach("rm -f /etc/systemd/system/*.d/clusterctl-parked.conf; systemctl daemon-reload") // expected holds nodes back
 			s.OnEach("systemctl reset-failed; systemctl -q enable --now corosync")
 			s.AwaitWhole(s.Links())
 		}

@@ -15,43 +15,52 @@ import (
 	"clusterctl/internal/lists"
 )
 
-// This file brings back the nodes that were locked out: they stop, get the cluster's files, and start.
+// This file brings back outdated nodes: they stop, get the cluster's files, and start.
 
-// StartConnected is Start that also brings back nodes which are locked out. It reads the key from nodes. If that is nil, the
+// StartConnected is Start that also brings back outdated nodes. It reads the key from nodes. If that is nil, the
 // plan is only for showing.
 func StartConnected(ctx context.Context, s ServiceSpec, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
-	lockedOut := v.LockedOut()
-	if len(lockedOut) == 0 {
+	outdated := v.Outdated()
+	if len(outdated) == 0 {
 		return Start(s, v)
 	}
 
 	chosen := ChooseNodes(s, &problem.Problems{}, v, "start") // Start reports what is wrong with the request
-	returning := lists.Filter(lockedOut, func(n *view.Node) bool { return view.IsAmong(chosen, n.Name) })
+	returning := lists.Filter(outdated, func(n *view.Node) bool { return view.IsAmong(chosen, n.Name) })
 	back := newReturn(v, returning)
 	if len(returning) == 0 {
 		return back.plan(s, &node.Plan{})
 	}
 
+	current, sy := v.CurrentNode(), &syncing{view: v}
+	for _, n := range returning {
+		if n.Facts.Conf.Hash != current.Facts.Conf.Hash {
+			sy.confs = append(sy.confs, n.Name)
+		}
+		if v.HaveDifferentKeys([]*view.Node{n, current}) {
+			sy.keys = append(sy.keys, n.Name)
+		}
+	}
+
 	var key []byte
-	if source := v.KeySource(); nodes[source.Name] != nil {
+	if len(sy.keys) > 0 && nodes[current.Name] != nil {
 		var err error
-		if key, err = nodes[source.Name].Key(ctx); err != nil {
-			return nil, node.WrapError(source.Name, err)
+		if key, err = nodes[current.Name].Key(ctx); err != nil {
+			return nil, node.WrapError(current.Name, err)
 		}
 	}
 
 	files := v.NewPlan()
-	sy := &syncing{view: v, confs: view.NamesOf(returning), keys: view.NamesOf(returning)}
-	sy.planConfCopy(files, v.KeySource().Facts.Conf.File)
+	sy.planConfCopy(files, current.Facts.Conf.File)
 	sy.planKey(files, key)
 	return back.plan(s, files)
 }
 
-// syncWithRestart is Sync for a cluster in which locked-out nodes are running. It returns nil if there are none, or if the
+// syncWithRestart is Sync for a cluster in which outdated nodes are running. It returns nil if there are none, or if the
 // members need a reload too.
 func syncWithRestart(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
-	running := lists.Filter(v.LockedOut(), view.IsActive)
-	if len(running) == 0 || node.Hash(key) != v.KeySource().Facts.Key.Hash {
+	running := lists.Filter(v.Outdated(), view.IsActive)
+	if len(running) == 0 || key != nil && node.Hash(key) != v.CurrentNode().Facts.Key.Hash {
 		return nil, nil
 	}
 
@@ -66,17 +75,18 @@ func syncWithRestart(s SyncSpec, v *view.View, key []byte) (*node.Plan, error) {
 	return back.plan(ServiceSpec{Nodes: view.NamesOf(running)}, files)
 }
 
-// lockedOutReturn is the return of nodes that are locked out.
-type lockedOutReturn struct {
+// outdatedReturn is the return of outdated nodes.
+type outdatedReturn struct {
 	view    *view.View
 	stop    risk.Stop // of those on which corosync runs
 	down    []node.Step
 	stopped *view.View // the cluster after down
 }
 
-func newReturn(v *view.View, nodes []*view.Node) lockedOutReturn {
-	r := lockedOutReturn{view: v, stopped: v}
-	r.stop = risk.Stop{Purpose: risk.Rejoin, Nodes: view.NamesOf(lists.Filter(nodes, view.IsActive))}
+func newReturn(v *view.View, nodes []*view.Node) outdatedReturn {
+	r := outdatedReturn{view: v, stopped: v}
+	mayRunCorosync := func(n *view.Node) bool { return n.Facts.MayRunCorosync() } // corosync-qdevice keeps starting it again
+	r.stop = risk.Stop{Purpose: risk.Rejoin, Nodes: view.NamesOf(lists.Filter(nodes, mayRunCorosync))}
 	if len(r.stop.Nodes) == 0 {
 		return r
 	}
@@ -87,10 +97,10 @@ func newReturn(v *view.View, nodes []*view.Node) lockedOutReturn {
 	return r
 }
 
-// plan returns the plan that stops the nodes, takes the steps of files, and then carries out a start. Other nodes that are
-// locked out cannot disturb that start, so it takes them for stopped.
-func (r lockedOutReturn) plan(start ServiceSpec, files *node.Plan) (*node.Plan, error) {
-	p, err := Start(start, r.stopped.AsIfLetIn())
+// plan returns the plan that stops the nodes, takes the steps of files, and then carries out a start. It takes the other
+// outdated nodes for stopped, because they stay apart or exit.
+func (r outdatedReturn) plan(start ServiceSpec, files *node.Plan) (*node.Plan, error) {
+	p, err := Start(start, r.stopped.AsIfUpdated())
 	if err != nil {
 		return nil, err
 	}
@@ -107,6 +117,10 @@ func (r lockedOutReturn) plan(start ServiceSpec, files *node.Plan) (*node.Plan, 
 	}
 	p.Diff = files.Diff
 	p.Notes = slices.Concat(files.Notes, p.Notes)
-	p.Steps = slices.Concat(r.down, files.Steps, p.Steps)
+	update := slices.Concat(r.down, files.Steps)
+	if len(update) > 0 { // a failed start must not bring the old files back
+		update = view.ThenCommit("the outdated nodes have the current corosync.conf and authkey", update...)
+	}
+	p.Steps = append(update, p.Steps...)
 	return p, nil
 }

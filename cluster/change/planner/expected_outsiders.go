@@ -1,0 +1,74 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/cluster/assess/verdict"
+	"clusterctl/cluster/change/outofservice"
+	"clusterctl/cluster/model/view"
+	"clusterctl/cluster/node"
+	"clusterctl/cluster/node/risk"
+	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
+	"clusterctl/internal/lists"
+)
+
+// Once a partition expects fewer votes, the nodes outside it could have a quorum of their own, when they meet or boot.
+
+// outsidersOf returns the nodes that are in one of the states, and not in the partition.
+func outsidersOf(v *view.View, part *view.Partition, states ...view.NodeState) []*view.Node {
+	return slices.DeleteFunc(v.NodesIn(states...), part.Has)
+}
+
+// warnOfUnreadOutsiders adds the harm of the outsiders that clusterctl cannot stop.
+func warnOfUnreadOutsiders(ps *problem.Problems, v *view.View, part *view.Partition) {
+	for _, n := range outsidersOf(v, part, view.Member, view.Apart, view.Unreadable) {
+		if !n.IsRead() || v.StateOf(n) == view.Unreadable {
+			ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, []string{n.Name}, "",
+				howto.Step(fmt.Sprintf("Make sure that corosync is stopped on %s, or you risk a split brain", n.Name)),
+				"%s is up and may be in another partition: %s", n.Name, view.WhyUnplaced(n))
+		}
+	}
+
+	if unreachable := view.NamesOf(v.NodesIn(view.Unreachable)); len(unreachable) > 0 {
+		names := problem.NamesOrCount(unreachable)
+		ps.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, unreachable, "",
+			howto.Step("To avoid a split brain, make sure that no separate cluster is running on "+names),
+			"quorum will no longer require the votes of %s, which cannot be reached", names)
+	}
+}
+
+// planHoldOfOutsiders returns the steps that stop the other outsiders, and keep them from starting at boot until start
+// brings them back. There are none if the outsiders have too few votes for a quorum.
+func planHoldOfOutsiders(p *node.Plan, v *view.View, part *view.Partition) []node.Step {
+	all := outsidersOf(v, part, view.Member, view.Apart, view.Stopped, view.Unreadable, view.Unreachable)
+	held := lists.Filter(outsidersOf(v, part, view.Member, view.Apart, view.Stopped), func(n *view.Node) bool {
+		return n.IsRead() && !v.IsNewMachine(n)
+	})
+	if len(held) == 0 || !v.QuorumModel().CouldHaveQuorum(view.NamesOf(all), true) {
+		return nil
+	}
+
+	names := view.NamesOf(held)
+	p.Notes.AddNote(problem.Harmless("these nodes have no quorum, and must not get one"), problem.CodeSecondQuorum, "",
+		howto.If("Once they can reach the other nodes again, bring them back", howto.Tool(append([]string{"start"}, names...)...)),
+		"to prevent a split brain, corosync will stay stopped on %s, even after a reboot", problem.NamesOrCount(names))
+	steps := outofservice.HoldSteps(v, names)
+
+	stop := risk.Stop{Purpose: risk.StayOff, Nodes: view.NamesOf(lists.Filter(held, view.IsActive))}
+	if len(stop.Nodes) == 0 {
+		return steps
+	}
+
+	var found problem.Problems
+	if verdict.Check(&found, v, stop); found.Err() != nil { // this command is for emergencies, so that does not refuse it
+		p.Notes.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, stop.Nodes, "",
+			howto.Step("To avoid a split brain, power off "+problem.NamesOrCount(stop.Nodes)+" first"),
+			"corosync is running on %s in another partition, and cannot be stopped safely: %s",
+			problem.NamesOrCount(stop.Nodes), found.Errors()[0].Text())
+		return steps
+	}
+	verdict.Add(&p.Notes, v, p, stop)
+	return append(steps, outofservice.For(v, outofservice.Request{Stop: stop}).Down()...)
+}
