@@ -201,15 +201,6 @@ func (c *Client) noteReached(name, address string) {
 	}
 }
 
-// asWarnings returns the problems in err as warnings.
-func asWarnings(err error) problem.Problems {
-	ps := slices.Clone(problem.ProblemsOf(err))
-	for i := range ps {
-		ps[i].Severity = problem.Warning
-	}
-	return ps
-}
-
 // asNotes returns the problems in err as notes.
 func asNotes(err error, reason problem.Reason) problem.Problems {
 	return lists.Map(problem.ProblemsOf(err), func(p problem.Problem) problem.Problem { return p.AsNote(reason) })

@@ -23,7 +23,7 @@ func (c *Client) checkConsent(plans ...*node.Plan) error {
 
 	refusal := append(harms, MissingConsent(harms))
 	for i := range refusal {
-		refusal[i].Severity = problem.Error
+		refusal[i] = refusal[i].AsRefusal()
 	}
 	return slices.Concat(refusal, UnusedConsent(c.Accept, plans...))
 }
@@ -42,7 +42,7 @@ func UnusedConsent(words []string, plans ...*node.Plan) problem.Problems {
 // MissingConsent returns the warning that says how to accept some harms.
 func MissingConsent(harms problem.Problems) problem.Problem {
 	remedy := howto.Step("To continue anyway, add " + risk.AcceptFlag(harms.AcceptWords()) + " to the command")
-	return problem.New(problem.Warning, problem.CodeNeedsAccept, "", remedy, "this change has risks that have not been accepted").
+	return problem.New(problem.CodeNeedsAccept, "", remedy, "this change has risks that have not been accepted").
 		AsNote(problem.Harmless("it only says how to accept the harms that are listed with it"))
 }
 

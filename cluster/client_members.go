@@ -115,7 +115,7 @@ func (c *Client) confirmRecoveries(ctx context.Context, t *Task, nodes map[strin
 	member := t.View.PVEMember().Node
 	f, err := nodes[member].Facts(ctx, nil)
 	if err != nil || f.PVE == nil || f.PVE.Homes == nil {
-		c.warn(problem.New(problem.Warning, problem.CodeNotKnown, member, howto.Step("Check the cluster", howto.Tool("doctor")),
+		c.warn(problem.New(problem.CodeNotKnown, member, howto.Step("Check the cluster", howto.Tool("doctor")),
 			"cannot read /etc/pve to confirm that the guests have moved").
 			AsNote(problem.Harmless("the steps that move and start the guests have succeeded")))
 		return

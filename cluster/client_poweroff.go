@@ -116,7 +116,7 @@ func (c *Client) powerOffInTime(ctx context.Context, seeds []node.PlanNode, s pl
 	}
 	switch {
 	case off.armOrJoin(ctx):
-		c.warn(problem.New(problem.Warning, problem.CodeRunning, "", howto.None,
+		c.warn(problem.New(problem.CodeRunning, "", howto.None,
 			"the cluster is already being powered off; that shutdown continues, and the earlier deadline applies").
 			AsNote(problem.Harmless("the other call does the same job")))
 		err = off.armRemaining(ctx)
@@ -270,7 +270,7 @@ func (p *powerOffTimers) handOver(ctx context.Context) error {
 	isArmedButLost := func(name string) bool { return reached[name] == nil && p.isArmed(name) }
 	if slices.ContainsFunc(p.names, isArmedButLost) {
 		p.warnOf(err)
-		p.client.warn(problem.New(problem.Warning, problem.CodeUnreachable, "", howto.None,
+		p.client.warn(problem.New(problem.CodeUnreachable, "", howto.None,
 			"could not reconnect to all nodes; each node will begin shutting itself down in %s, as originally scheduled",
 			max(0, time.Until(p.deadline().TakeOver)).Round(time.Second)).
 			AsNote(problem.Harmless("the timers on the nodes keep the deadline")))

@@ -116,7 +116,7 @@ func (c *Client) read(ctx context.Context, seeds []node.PlanNode, what string, a
 	}
 	end(err)
 	if err == nil && isPastDeadline(ctx) {
-		c.warn(problem.New(problem.Warning, problem.CodeTimeout, "", howto.None, "the result may be incomplete: %v", context.Cause(ctx)).
+		c.warn(problem.New(problem.CodeTimeout, "", howto.None, "the result may be incomplete: %v", context.Cause(ctx)).
 			AsNote(problem.Harmless("the command only reads")))
 	}
 	return err

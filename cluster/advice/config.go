@@ -45,14 +45,15 @@ func RefusedByNextCorosync(v *view.View, conf corosyncconf.Config) (settings str
 
 // FindSpareVotes reports the nodes that run with other votes than their corosync.conf gives them. A rollback leaves a spare
 // vote with a node that is alone.
-func FindSpareVotes(ps *problem.Problems, p view.Pair, severity problem.Severity) {
+func FindSpareVotes(p view.Pair) (ps problem.Problems) {
 	for _, n := range p {
 		if votes, isKnown := view.RunningVotes(n); isKnown && votes != n.Conf.Votes {
 			remedy := howto.Step("Reload corosync.conf to restore the configured votes", view.CommandOnNode(n, "corosync-cfgtool -R"))
-			*ps = append(*ps, problem.New(severity, problem.CodeExpected, n.Name, remedy,
-				"the node currently has %s, but corosync.conf specifies %d", problem.CountOf(votes, "vote"), n.Conf.Votes))
+			ps.Add(problem.CodeExpected, n.Name, remedy,
+				"the node currently has %s, but corosync.conf specifies %d", problem.CountOf(votes, "vote"), n.Conf.Votes)
 		}
 	}
+	return ps
 }
 
 // CheckRingNames refuses a reload while a ring address is a name that no longer resolves to

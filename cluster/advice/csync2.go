@@ -26,7 +26,7 @@ func compareCsync2(v *view.View, nodes, gone []view.Node) problem.Problems {
 	var ps problem.Problems
 	foundOn := map[string][]string{} // by message
 	warn := func(on view.Node, remedy howto.Remedy, format string, args ...any) {
-		p := problem.New(problem.Warning, problem.CodeCsync2, "", remedy, format, args...).
+		p := problem.New(problem.CodeCsync2, "", remedy, format, args...).
 			AsNote(problem.Harmless("clusterctl neither runs csync2 nor relies on it, and adds no host to its lists"))
 		if foundOn[p.Message] == nil {
 			ps = append(ps, p)

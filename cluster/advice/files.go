@@ -27,7 +27,7 @@ func NewFileChecker(v *view.View) FileChecker {
 // Problem returns what is wrong with the file of a node, or nil.
 func (j FileChecker) Problem(n *view.Node) *problem.Problem {
 	newFault := func(code problem.Code, remedy howto.Remedy, format string, args ...any) *problem.Problem {
-		p := problem.New(problem.Error, code, n.Name, remedy, format, args...)
+		p := problem.New(code, n.Name, remedy, format, args...)
 		return &p
 	}
 	c := n.Facts.Conf

@@ -41,6 +41,6 @@ func NotListed(v *view.View, n *view.Node) problem.Problem {
 	default:
 		remedy = howto.Step("Fix the cluster's other problems first. Until then, its nodelist may be outdated")
 	}
-	return problem.New(problem.Warning, problem.CodeEditedConfig, n.Name, remedy,
+	return problem.New(problem.CodeEditedConfig, n.Name, remedy,
 		"the machine is reachable, but is not in the cluster's nodelist")
 }

@@ -42,12 +42,12 @@ func ReloadRisk(v *view.View) (problem.Problem, bool) {
 	if holder := v.SpareVoteHolder(); holder != nil && slices.Contains(parts[0].IDs, holder.Conf.ID) {
 		restore := howto.If(fmt.Sprintf("When %s is back online, start it, which also removes the spare vote", absent[0]),
 			howto.Tool("start", absent[0]))
-		return problem.New(problem.Warning, problem.CodeExpected, holder.Name, advise(restore),
+		return problem.New(problem.CodeExpected, holder.Name, advise(restore),
 			"the node is quorate without %s only because of a temporary spare vote; %s", absent[0], loss), true
 	}
 	configured := conf.ExpectedVotes()
 	restore := howto.If("When the nodes are back, reset the expected votes", howto.Tool("expected", fmt.Sprint(configured)))
-	return problem.New(problem.Warning, problem.CodeExpected, "", advise(restore),
+	return problem.New(problem.CodeExpected, "", advise(restore),
 		"corosync currently expects %s, but corosync.conf specifies %d; %s", problem.CountOf(now.Expected, "vote"), configured, loss), true
 }
 

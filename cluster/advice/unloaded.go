@@ -36,13 +36,13 @@ func howToActivate(u view.Unloaded, v *view.View) howto.Remedy {
 
 // AsProblem says what the nodes do not run. more continues the message.
 func AsProblem(u view.Unloaded, v *view.View, more string) problem.Problem {
-	return problem.New(problem.Error, problem.CodeConfigPending, "", howToActivate(u, v),
+	return problem.New(problem.CodeConfigPending, "", howToActivate(u, v),
 		"corosync on %s has not loaded a configuration change (%s)%s", problem.NamesOrCount(u.Nodes), u.Describe(), more)
 }
 
 // DiagnoseUnloaded finds edits that corosync has not loaded. Those that cannot split the
 // cluster are warnings, and so is a key that may be the same.
-func DiagnoseUnloaded(ps *problem.Problems, v *view.View) {
+func DiagnoseUnloaded(ps *problem.Findings, v *view.View) {
 	if slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.Holder != nil }) {
 		return // an operation may be between writing a file and loading it
 	}
@@ -51,7 +51,7 @@ func DiagnoseUnloaded(ps *problem.Problems, v *view.View) {
 		if u.SplitsCluster() && len(v.Nodes) > 1 {
 			danger = "a node that restarts or reboots now may be cut off from the cluster"
 		}
-		ps.Report(!u.SplitsCluster() || u.IsOnlyKey(), AsProblem(u, v, text.OrNothing("; ", danger)))
+		ps.Report(problem.WarningIf(!u.SplitsCluster() || u.IsOnlyKey()), AsProblem(u, v, text.OrNothing("; ", danger)))
 	}
 }
 

@@ -134,7 +134,7 @@ func (f *Facts) NoAnswer() *problem.Problem {
 	} else if f.Conf.File != nil && f.Conf.Err == nil && f.Conf.ParsedConfig().Quorum.Provider == "" && !f.HasBrokenTools() {
 		return nil // without a quorum provider, corosync-quorumtool has nothing to print
 	}
-	p := problem.New(problem.Error, problem.CodeNoAnswer, f.Node, remedyFor(err), "%s", message)
+	p := problem.New(problem.CodeNoAnswer, f.Node, remedyFor(err), "%s", message)
 	return &p
 }
 

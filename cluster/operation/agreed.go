@@ -78,7 +78,7 @@ func groupByPlan(entries []nodeEntry) [][]nodeEntry {
 }
 
 func journalProblem(nodes []string, remedy howto.Remedy, format string, args ...any) *problem.Problem {
-	p := problem.New(problem.Error, problem.CodeJournal, "", remedy, format, args...)
+	p := problem.New(problem.CodeJournal, "", remedy, format, args...)
 	if len(nodes) == 1 {
 		p.Node = nodes[0]
 	} else {

@@ -78,7 +78,7 @@ func (o *Operation) CheckResume() error {
 	default:
 		return nil
 	}
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", howToStartOver(o.ID), "%s", reason)}
+	return problem.Problems{problem.New(problem.CodeChanged, "", howToStartOver(o.ID), "%s", reason)}
 }
 
 func howToStartOver(id string) howto.Remedy {
@@ -88,7 +88,7 @@ func howToStartOver(id string) howto.Remedy {
 // checkJournalsAllowResume refuses if a rollback has begun, or if any node cannot show the operation.
 func (r *run) checkJournalsAllowResume(o *Operation) error {
 	if o.State == StateUndoing {
-		return problem.Problems{problem.New(problem.Error, problem.CodeUnfinished, "",
+		return problem.Problems{problem.New(problem.CodeUnfinished, "",
 			howto.Step("Finish the rollback", howto.Tool("op", "undo", o.ID)),
 			"cannot resume operation %s because a rollback has already started", o.ID)}
 	}
@@ -103,7 +103,7 @@ func (r *run) checkJournalsAllowResume(o *Operation) error {
 
 	if len(o.missing) > 0 { // one node alone must not decide what is done on the others
 		slices.Sort(o.missing)
-		return problem.Problems{problem.New(problem.Error, problem.CodeJournal, "",
+		return problem.Problems{problem.New(problem.CodeJournal, "",
 			howToStartOver(o.ID),
 			"operation %s is missing from the journal on %s: either it was interrupted before being recorded, or the journal was lost",
 			o.ID, problem.AndList(o.missing))}
@@ -149,7 +149,7 @@ func (x *Executor) Undo(ctx context.Context, o *Operation, nodes map[string]node
 
 	if o.State == StateDone {
 		r.endJournal(ctx, node.Done, nil)
-		return problem.Problems{problem.New(problem.Error, problem.CodeFinished, "", howto.None,
+		return problem.Problems{problem.New(problem.CodeFinished, "", howto.None,
 			"operation %s had already completed, so it was not rolled back; its journal is now closed", o.ID)}
 	}
 

@@ -100,7 +100,7 @@ func (r *run) checkArbiterReached(ctx context.Context, nodes []string) error {
 		}
 		remedy := fmt.Sprintf("Open TCP port %d on %s, or use --address ADDR to specify an address that the nodes can reach.",
 			port, plan.Arbiter.Name)
-		return problem.Problems{problem.New(problem.Error, problem.CodeDevice, name, howto.Say(remedy),
+		return problem.Problems{problem.New(problem.CodeDevice, name, howto.Say(remedy),
 			"cannot connect to %s port %d, although corosync-qnetd is now running", host, port)}
 	})
 }

@@ -52,7 +52,7 @@ func (r *run) refuseHarms(harms problem.Problems, howToAccept func(words string)
 	}
 
 	for i := range refusal {
-		refusal[i].Severity = problem.Error
+		refusal[i] = refusal[i].AsRefusal()
 	}
 	refusal.Add(problem.CodeNeedsAccept, "", howToAccept(strings.Join(refusal.AcceptWords(), ",")),
 		"the operation has stopped before a risk that has not been accepted")

@@ -95,7 +95,7 @@ func (r *run) unfinishedError(cause, undo error, commitPoint string) *Unfinished
 // ended. That clusterctl has already reported the outcome.
 func (r *run) endedByOther() error {
 	remedy := howto.Step("Check the current state of the cluster", howto.Tool("status"))
-	return problem.Problems{problem.New(problem.Error, problem.CodeChanged, "", remedy,
+	return problem.Problems{problem.New(problem.CodeChanged, "", remedy,
 		"another clusterctl process finished or rolled back operation %s while this one was stalled", r.Entry.ID)}
 }
 

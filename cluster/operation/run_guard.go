@@ -109,7 +109,7 @@ func checkKeepersAnswer(a node.Act, seen session.Snapshot) error {
 	if areAllStopped || slices.ContainsFunc(members, hasAnswered) {
 		return nil
 	}
-	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", howto.Step("Bring the other members back online"),
+	return problem.Problems{problem.New(problem.CodeQuorum, "", howto.Step("Bring the other members back online"),
 		"stopping corosync now could cause a loss of quorum: no other member is responding")}
 }
 

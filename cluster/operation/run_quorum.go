@@ -239,7 +239,7 @@ func (f forecast) lossRefusal(name string, left quorum.Tally) error {
 	if f.act.StopsVoters() {
 		name = "" // it concerns the whole cluster
 	}
-	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, name, howto.Say(remedy),
+	return problem.Problems{problem.New(problem.CodeQuorum, name, howto.Say(remedy),
 		"%s now would cause a loss of quorum: %s", describeChange(f.act), votes)}
 }
 
@@ -268,7 +268,7 @@ func (r *run) checkOneQuorum(ctx context.Context, names []string) error {
 		return nil
 	}
 
-	return problem.Problems{problem.New(problem.Error, problem.CodeSplitBrain, "",
+	return problem.Problems{problem.New(problem.CodeSplitBrain, "",
 		howto.Step("To see how to end it, run", howto.Tool("status")), "split brain: %s each have quorum", problem.AndList(sides))}
 }
 

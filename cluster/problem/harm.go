@@ -51,13 +51,19 @@ func (p Problem) AsHarm(kind HarmKind, subjects ...string) Problem {
 	for i, subject := range subjects {
 		words[i] = AcceptWord(p.Code, subject)
 	}
-	p.Severity, p.Kind, p.Harm = Warning, kind, Harm(strings.Join(words, ","))
+	p.isWarning, p.Kind, p.Harm = true, kind, Harm(strings.Join(words, ","))
+	return p
+}
+
+// AsTaken returns a harm that was refused as a warning again.
+func (p Problem) AsTaken() Problem {
+	p.isWarning = p.Harm != ""
 	return p
 }
 
 // AddHarm appends a warning that needs consent for each subject. The remedy says how to avoid the harm.
 func (ps *Problems) AddHarm(kind HarmKind, code Code, subjects []string, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, New(Warning, code, node, remedy, format, args...).AsHarm(kind, subjects...))
+	*ps = append(*ps, New(code, node, remedy, format, args...).AsHarm(kind, subjects...))
 }
 
 // AcceptWords returns the words for --accept that cover all harms among the problems.

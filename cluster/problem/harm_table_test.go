@@ -26,10 +26,13 @@ type harm struct {
 
 // indirectCodes has the codes of the functions that make harms without naming the codes themselves.
 var indirectCodes = map[string][]problem.Code{
-	"verdict.acceptedAs":      {problem.CodeNotKnown, problem.CodeMemory, problem.CodeResource, problem.CodeCannotFailOver},
-	"verdict.addOutage":       {problem.CodeGuests, problem.CodeNoSuccessor, problem.CodeResource},
-	"verdict.addRisk":         nil, // those of risk.Risk
-	"pacemaker.checkNewNodes": nil, // the same
+	"verdict.acceptedAs":       {problem.CodeNotKnown, problem.CodeMemory, problem.CodeResource, problem.CodeCannotFailOver},
+	"verdict.addOutage":        {problem.CodeGuests, problem.CodeNoSuccessor, problem.CodeResource},
+	"risk.HarmKind":            nil, // those of risk.Risk
+	"upgrade.WhyNodesTakeOver": {problem.CodeFence},
+	"doctor.addUnmaskingHarm":  {problem.CodeMasked},
+	"pve.WarnOfNewHome":        {problem.CodeLeftover},
+	"planner.findDisturbance":  {problem.CodeOwed},
 
 	"splitbrain.addLoss":         {problem.CodeQuorum},
 	"verdict.refuseForSuccessor": {problem.CodeNoSuccessor},
@@ -117,6 +120,10 @@ func (s harmSearch) searchFunction(name string, f *ast.FuncDecl) {
 			for _, kind := range named(s.kinds, n.Rhs) {
 				s.add(name, n, kind, nil)
 			}
+		case *ast.ReturnStmt:
+			for _, kind := range named(s.kinds, n.Results) {
+				s.add(name, n, kind, nil)
+			}
 		case *ast.CompositeLit:
 			if isRisk(n.Type) {
 				s.addRisks(f, n)
@@ -157,12 +164,20 @@ func (s harmSearch) add(function string, at ast.Node, kind string, codes []strin
 	}
 }
 
-// addRisks adds the words under which the risks of a function can be accepted. Every risk counts as an outage.
-func (s harmSearch) addRisks(f *ast.FuncDecl, at ast.Node) {
-	for _, name := range s.codesIn(f) {
+// addRisks adds the words under which the risks of a function can be accepted. A risk that names no kind is an outage.
+func (s harmSearch) addRisks(f *ast.FuncDecl, literal ast.Node) {
+	kind, codes := problem.Outage, s.codesIn(f)
+	for n := range ast.Preorder(literal) {
+		if field, isField := n.(*ast.KeyValueExpr); isField {
+			for _, name := range named(s.kinds, []ast.Expr{field.Value}) {
+				kind, codes = problem.HarmKind(name), s.codesIn(literal)
+			}
+		}
+	}
+	for _, name := range codes {
 		code := problem.Code(name)
 		for _, r := range []risk.Risk{{Code: code}, {Code: code, IsFault: true}, {Code: code, IsUnknown: true}} {
-			s.made[harm{problem.Outage, r.AcceptCode()}] = s.files.Position(at.Pos()).String()
+			s.made[harm{kind, r.AcceptCode()}] = s.files.Position(literal.Pos()).String()
 		}
 	}
 }

@@ -21,7 +21,7 @@ type Document struct {
 
 // Document returns the problem with its remedy rendered.
 func (p Problem) Document() Document {
-	return Document{p.Severity, p.Code, p.Node, p.Message, p.Remedy.String(), p.Remedy, p.Harm, p.Kind, p.IsUndone}
+	return Document{p.Severity(), p.Code, p.Node, p.Message, p.Remedy.String(), p.Remedy, p.Harm, p.Kind, p.IsUndone}
 }
 
 // MarshalJSON writes the problem as a Document.
@@ -36,6 +36,6 @@ func (p *Problem) UnmarshalJSON(data []byte) error {
 	if d.Steps.String() != d.Remedy {
 		d.Steps = howto.Parse(d.Remedy)
 	}
-	*p = Problem{d.Severity, d.Code, d.Node, d.Message, d.Steps, d.Harm, d.Kind, d.IsUndone}
+	*p = Problem{d.Code, d.Node, d.Message, d.Steps, d.Harm, d.Kind, d.IsUndone, d.Severity == Warning}
 	return nil
 }

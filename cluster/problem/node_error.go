@@ -42,14 +42,14 @@ func (e *NodeError) problem() Problem {
 	if remedy == howto.None && e.Code == CodeUnreachable {
 		remedy = howto.Step("Check that the node is reachable over SSH")
 	}
-	return New(Error, cmp.Or(e.Code, CodeFailed), e.Node, remedy, "%s", e.text())
+	return New(cmp.Or(e.Code, CodeFailed), e.Node, remedy, "%s", e.text())
 }
 
 // OfNode makes a Problem of the error with which a node failed.
 func OfNode(node string, err error) Problem {
 	ps := ProblemsOf(err)
 	if len(ps) == 0 {
-		return Problem{Severity: Error, Code: CodeFailed, Node: node}
+		return Problem{Code: CodeFailed, Node: node}
 	}
 	ps[0].Node = node
 	return ps[0]

@@ -11,11 +11,11 @@ func Harmless(why string) Reason { return Reason{why} }
 
 // AsNote returns the problem as a warning that needs no consent, and does not change the exit code.
 func (p Problem) AsNote(Reason) Problem {
-	p.Severity = Warning
+	p.isWarning = true
 	return p
 }
 
 // AddNote appends a warning that needs no consent. It must be one that the admin can act on.
 func (ps *Problems) AddNote(reason Reason, code Code, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, New(Warning, code, node, remedy, format, args...).AsNote(reason))
+	*ps = append(*ps, New(code, node, remedy, format, args...).AsNote(reason))
 }

@@ -21,28 +21,46 @@ const (
 )
 
 // Problem is one thing that is wrong with a request, a node or a cluster.
+//
+// A problem of a plan is a refusal, unless AsHarm, AsUndone or AsNote gives it another class.
+// Only Findings, which no plan takes, can hold a warning without a class.
 type Problem struct {
-	Severity Severity
-	Code     Code
-	Node     string
-	Message  string       // names the thing, and says what is wrong with it
-	Remedy   howto.Remedy // says what to do
+	Code    Code
+	Node    string
+	Message string       // names the thing, and says what is wrong with it
+	Remedy  howto.Remedy // says what to do
 
 	// Harm and Kind are set if a plan with this problem needs the admin's consent.
 	Harm Harm
 	Kind HarmKind
 	// IsUndone is set if the problem names a part of the job that the command leaves undone.
 	IsUndone bool
+
+	isWarning bool
 }
 
-// New makes a problem with the message that format and args give.
-func New(severity Severity, code Code, node string, remedy howto.Remedy, format string, args ...any) Problem {
-	return Problem{Severity: severity, Code: code, Node: node, Message: fmt.Sprintf(format, args...)}.With(remedy)
+// New returns a refusal with the message that format and args give.
+func New(code Code, node string, remedy howto.Remedy, format string, args ...any) Problem {
+	return Problem{Code: code, Node: node, Message: fmt.Sprintf(format, args...)}.With(remedy)
+}
+
+// Severity returns Error for a problem that makes a command fail, and Warning for all others.
+func (p Problem) Severity() Severity {
+	if p.isWarning {
+		return Warning
+	}
+	return Error
+}
+
+// AsRefusal returns the problem as an error. A harm keeps the words that accept it.
+func (p Problem) AsRefusal() Problem {
+	p.isWarning = false
+	return p
 }
 
 // Refusal returns one error with the message that format and args give.
 func Refusal(code Code, node string, remedy howto.Remedy, format string, args ...any) Problems {
-	return Problems{New(Error, code, node, remedy, format, args...)}
+	return Problems{New(code, node, remedy, format, args...)}
 }
 
 // With returns the problem with another remedy.
@@ -93,7 +111,7 @@ func (ps Problems) Error() string {
 func (ps Problems) Errors() Problems {
 	var out Problems
 	for _, p := range ps {
-		if p.Severity != Warning {
+		if !p.isWarning {
 			out = append(out, p)
 		}
 	}
@@ -107,20 +125,7 @@ func (ps Problems) Has(c Class) bool {
 
 // Add appends an error with the message that format and args give.
 func (ps *Problems) Add(code Code, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, New(Error, code, node, remedy, format, args...))
-}
-
-// Warn appends a warning with the message that format and args give.
-func (ps *Problems) Warn(code Code, node string, remedy howto.Remedy, format string, args ...any) {
-	*ps = append(*ps, New(Warning, code, node, remedy, format, args...))
-}
-
-// Report appends a problem, as a warning if it does not stand in the way.
-func (ps *Problems) Report(isWarning bool, p Problem) {
-	if isWarning {
-		p.Severity = Warning
-	}
-	*ps = append(*ps, p)
+	*ps = append(*ps, New(code, node, remedy, format, args...))
 }
 
 // Err returns the problems that are not warnings as an error, or nil if there are
@@ -161,7 +166,7 @@ func ProblemsOf(err error) Problems {
 	if ne, ok := errors.AsType[*NodeError](err); ok {
 		return Problems{ne.problem()}
 	}
-	return Problems{{Severity: Error, Code: CodeFailed, Message: err.Error()}}
+	return Problems{{Code: CodeFailed, Message: err.Error()}}
 }
 
 // isErrorList reports whether err itself is a list of errors, not whether it wraps one.

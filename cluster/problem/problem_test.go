@@ -11,7 +11,7 @@ import (
 )
 
 func TestEveryErrorOfSeveralBecomesAProblem(t *testing.T) {
-	refusal := problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", howto.None, "it would cost quorum")}
+	refusal := problem.Problems{problem.New(problem.CodeQuorum, "", howto.None, "it would cost quorum")}
 	lost := &problem.NodeError{Node: "n3", Code: problem.CodeUnreachable, Err: errors.New("it does not answer")}
 	ps := problem.ProblemsOf(multierror.Append(nil, refusal, lost))
 	if len(ps) != 2 || !ps.HasCode(problem.CodeQuorum, "") || !ps.HasCode(problem.CodeUnreachable, "n3") {
@@ -23,7 +23,7 @@ func TestEveryErrorOfSeveralBecomesAProblem(t *testing.T) {
 type listingError struct{ error }
 
 func (listingError) Problems() problem.Problems {
-	return problem.Problems{problem.New(problem.Error, problem.CodeQuorum, "", howto.None, "it would cost quorum")}
+	return problem.Problems{problem.New(problem.CodeQuorum, "", howto.None, "it would cost quorum")}
 }
 
 func TestAnErrorWithItsOwnListHidesNoOtherError(t *testing.T) {
@@ -35,11 +35,11 @@ func TestAnErrorWithItsOwnListHidesNoOtherError(t *testing.T) {
 
 // Who lists the problems of an error may change them; the error stays what it was.
 func TestProblemsOfAnErrorAreACopy(t *testing.T) {
-	err := problem.Problems{{Severity: problem.Error, Code: problem.CodeStep, Message: "it failed"}}
+	err := problem.Problems{{Code: problem.CodeStep, Message: "it failed"}}
 	p := problem.OfNode("n1", err)
-	p.Severity = problem.Warning
+	p.Code = problem.CodeFailed
 	problem.ProblemsOf(err)[0].Message = "changed"
-	if want := (problem.Problem{Severity: problem.Error, Code: problem.CodeStep, Message: "it failed"}); err[0] != want {
+	if want := (problem.Problem{Code: problem.CodeStep, Message: "it failed"}); err[0] != want {
 		t.Errorf("the error became %+v", err[0])
 	}
 }

@@ -448,7 +448,7 @@ func newFindings(name string, lines bool, old, new *corosyncconf.File, t corosyn
 		if lines && f.Line > 0 {
 			at = fmt.Sprintf("%s:%d:%d", name, f.Line, f.Col)
 		}
-		p := problem.Problem{Severity: problem.Error, Code: problem.CodeConfErrors, Message: at + ": " + f.Message, Remedy: howto.Say(f.Remedy)}
+		p := problem.Problem{Code: problem.CodeConfErrors, Message: at + ": " + f.Message, Remedy: howto.Say(f.Remedy)}
 		if force || f.Severity == corosyncconf.Warning {
 			warnings = append(warnings, p.AsNote(problem.Harmless("it is about a text; a change of nodes is checked by its plan")))
 		} else {

@@ -149,7 +149,7 @@ func (o *queryOptions) runNetList(c *cobra.Command, _ []string) error {
 	}
 	out := []nodeNetworkJSON{}
 	table := cli.NewTable("NODE", "INTERFACE", "KIND", "STATE", "ADDRESSES", "PORTS", "MTU", "CONFIGURED")
-	var problems problem.Problems
+	var problems problem.Findings
 	for k := range s.Nodes {
 		n := &s.Nodes[k]
 		info := nodeNetworkJSON{Name: n.Node, Program: n.Manager, Pending: n.Pending != nil, Interfaces: listInterfaces(n)}
@@ -173,7 +173,7 @@ func (o *queryOptions) runNetList(c *cobra.Command, _ []string) error {
 	if o.ui.json() {
 		return o.ui.printJSON(netListDocument{Nodes: out})
 	}
-	o.ui.printProblems(problems)
+	o.ui.printProblems(problems.Problems)
 	return table.Render(o.ui.Streams)
 }
 

@@ -196,7 +196,7 @@ func netChangeFlags(c *cobra.Command, s *network.Change) {
 	c.Flags().BoolVar(&s.Force, "force", false, forceHelp)
 }
 
-const forceHelp = "proceed even if net check finds new errors in the resulting file; automatic rollback remains active"
+const forceHelp = "accept new errors in the interfaces file, like --accept interfaces"
 
 func trialFlags(c *cobra.Command, nodes *[]string, confirm *time.Duration) {
 	c.Flags().StringArrayVar(nodes, "node", nil, "`NODE` to change (can be repeated; default: all nodes)")
@@ -339,7 +339,7 @@ Each node rolls back automatically unless clusterctl reconnects to it within the
 	c.Flags().SortFlags = false
 	trialFlags(c, &o.spec.Nodes, &o.spec.Confirm)
 	c.Flags().BoolVar(&o.spec.Force, "force", false,
-		"disable IPv6 even if the interfaces file contains IPv6 addresses; automatic rollback remains active")
+		"accept IPv6 addresses in the interfaces file, like --accept interfaces")
 	return c
 }
 

@@ -52,10 +52,9 @@ func (o *queryOptions) runMigrationShow(c *cobra.Command, _ []string) error {
 		return err
 	}
 	addrs, wrong := migration.Addrs(v, m.Network)
-	for i := range wrong { // guests of other nodes can still move
-		wrong[i].Severity = problem.Warning
-	}
-	problems = append(problems, wrong...)
+	found := problem.Findings{Problems: problems}
+	found.Report(problem.Warning, wrong...) // guests of other nodes can still move
+	problems = found.Problems
 	rows := []nodeAddressesJSON{}
 	for _, n := range v.Nodes {
 		if found, known := addrs[n.Name]; known {

@@ -440,17 +440,17 @@ func (o *queryOptions) runNodes(c *cobra.Command, _ []string) error {
 	}
 
 	// The list itself comes from corosync.conf. It is a failure only if the nodes are up and none shows the membership.
-	var reasons problem.Problems
+	var reasons problem.Findings
 	for _, p := range s.Problems {
 		if p.Code == problem.CodeNotRoot || p.Code == problem.CodeNoAnswer || p.Code.Class() == problem.Unreachable {
-			reasons.Report(len(s.Partitions) > 0 || s.Quorum.Known || p.Code.Class() == problem.Unreachable, p)
+			reasons.Report(problem.WarningIf(len(s.Partitions) > 0 || s.Quorum.Known || p.Code.Class() == problem.Unreachable), p)
 		}
 	}
 	if reasons.Err() != nil {
-		return reasons
+		return reasons.Problems
 	}
 	if !o.ui.json() {
-		o.ui.printProblems(reasons)
+		o.ui.printProblems(reasons.Problems)
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ import (
 func TestProblemsFitTheTerminal(t *testing.T) {
 	const command = "clusterctl -H admin@node1.cluster.example.org -J gate.example.org --sudo op undo 20261130-120000-abcdef"
 	p := problem.Problem{
-		Severity: problem.Warning, Node: "n1", Message: strings.Repeat("some words that say what is wrong ", 5),
-	}.With(howto.Step(strings.Repeat("Some words that say what to do. ", 5)+"Then run", howto.Shell(command)))
+		Node: "n1", Message: strings.Repeat("some words that say what is wrong ", 5),
+	}.AsUndone().With(howto.Step(strings.Repeat("Some words that say what to do. ", 5)+"Then run", howto.Shell(command)))
 	for _, width := range []int{80, 0} {
 		var out bytes.Buffer
 		sh := testShared(Env{})

@@ -85,7 +85,7 @@ func (o *queryOptions) runWhatIf(c *cobra.Command, words []string) error {
 func printFailures(ui *console, f *cluster.FailureForecast) error {
 	table := cli.NewTable("FAILURE", "SURVIVED", "QUORUM", "FENCED", "MOVES", "STOPS", "TIME")
 	nodes := func(list string) cli.Cell { return cli.Text(ui.nodeList(strings.Split(list, ", "), ", ")) }
-	var weaknesses problem.Problems
+	var weaknesses problem.Findings
 	for _, r := range f.Rows {
 		style, severity := cli.Bad, problem.Error
 		if r.Survived == "yes" {
@@ -98,7 +98,7 @@ func printFailures(ui *console, f *cluster.FailureForecast) error {
 			cli.Text(orDash(firstOf(r.Moves, 3))), cli.Text(orDash(firstOf(r.Stops, 3))), cli.Text(r.Time))
 		if len(r.Reasons) > 0 {
 			message := fmt.Sprintf("%s: %s", r.Failure, strings.Join(r.Reasons, "; "))
-			weaknesses = append(weaknesses, problem.Problem{Severity: severity, Message: message}.With(r.Steps))
+			weaknesses.Report(severity, problem.Problem{Message: message}.With(r.Steps))
 		}
 	}
 	if err := table.Render(ui.Streams); err != nil {
@@ -107,7 +107,7 @@ func printFailures(ui *console, f *cluster.FailureForecast) error {
 	if f.Basis != "" {
 		fmt.Fprint(ui.Out, "\n"+ui.Paragraph("", f.Basis))
 	}
-	ui.printProblemSection(ui.Out, weaknesses)
+	ui.printProblemSection(ui.Out, weaknesses.Problems)
 	return nil
 }
 

@@ -66,12 +66,12 @@ func whyUnknown(c status.NodeConf) string {
 // warnOfNodes warns of nodes whose file is not known, and of nodes whose file differs from
 // the cluster's.
 func warnOfNodes(ui *console, confs []status.NodeConf) {
-	var ps problem.Problems
+	var ps problem.Findings
 	var others []string
 	for _, c := range confs {
 		switch {
 		case !c.Reached:
-			ps.Report(true, problem.OfNode(c.Node, c.Err))
+			ps.Report(problem.Warning, problem.OfNode(c.Node, c.Err))
 		case c.File == nil:
 			remedy := howto.Step("Copy the cluster's configuration to the node", howto.Tool("conf", "sync"))
 			ps.Warn(problem.CodeConfigInvalid, c.Node, remedy, "%s", whyUnknown(c))
@@ -83,7 +83,7 @@ func warnOfNodes(ui *console, confs []status.NodeConf) {
 		ps.Warn(problem.CodeConfigDrift, "", howto.Step("To see the differences, run", howto.Tool("conf", "diff")),
 			"corosync.conf on %s differs from the cluster's configuration", strings.Join(others, ", "))
 	}
-	ui.printProblems(ps)
+	ui.printProblems(ps.Problems)
 }
 
 // confShowCluster shows the cluster's file, and which nodes have another one.
@@ -240,11 +240,13 @@ func newConfDiffDocument(confs []status.NodeConf, diff *status.ConfDiff) confDif
 }
 
 func printFileDiffs(ui *console, confs []status.NodeConf, diff *status.ConfDiff) error {
+	var unknown problem.Findings
 	for _, c := range confs {
 		if why := whyUnknown(c); why != "" && (!c.Reached || c.File == nil) {
-			ui.printProblems(problem.Problems{{Severity: problem.Warning, Node: c.Node, Message: why}})
+			unknown.Report(problem.Warning, problem.Problem{Node: c.Node, Message: why})
 		}
 	}
+	ui.printProblems(unknown.Problems)
 	parts := 0
 	part := func(format string, args ...any) {
 		if parts++; parts > 1 {

@@ -18,8 +18,8 @@ func TestDoctorRanksWhatItPrints(t *testing.T) {
 	fault := doctor.Cause{Severity: problem.Error, Code: problem.CodeCannotFence, Message: "a fault"}
 	notRoot := doctor.Cause{Severity: problem.Error, Code: problem.CodeNotRoot, Message: "not root"}
 	warning := doctor.Cause{Severity: problem.Warning, Code: problem.CodeAutoUpdates, Message: "updates"}
-	doubt := problem.New(problem.Warning, problem.CodeCannotFailOver, "", howto.Say("plug it in"), "no carrier")
-	limit := problem.New(problem.Warning, problem.CodePowerLoss, "", howto.Say("buy a PDU"), "only BMCs")
+	doubt := problem.New(problem.CodeCannotFailOver, "", howto.Say("plug it in"), "no carrier").AsNote(problem.Harmless("a test"))
+	limit := problem.New(problem.CodePowerLoss, "", howto.Say("buy a PDU"), "only BMCs").AsNote(problem.Harmless("a test"))
 	const (
 		doubtLines = "\ncheck    no carrier [cannot-fail-over]\n         -> plug it in\n"
 	)

@@ -40,7 +40,7 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 		"problems": {func(sh *shared) {
 			sh.ui.printProblemSection(sh.ui.Out, of32(func(name string, differs bool) problem.Problem {
 				remedy := map[bool]howto.Remedy{true: howto.Step("Boot it"), false: howto.Step("Start it", howto.Local("start "+name))}[differs]
-				return problem.Problem{Severity: problem.Error, Node: name, Message: "down"}.With(remedy)
+				return problem.Problem{Node: name, Message: "down"}.With(remedy)
 			}))
 		}, "- error n[1-6,8-32]: down -> Start it: start n1 Repeat this for each of the other nodes. error n7: down -> Boot it."},
 		"causes": {func(sh *shared) {
@@ -55,8 +55,9 @@ func TestWhatIsTheSameOn32NodesIsSaidOnce(t *testing.T) {
 		}, "n1: late n2: late same error on 29 more nodes (use -v to list them) n7: down"},
 		"findings": {func(sh *shared) {
 			printFitness(sh.ui, &netcheck.Result{Findings: of32(func(name string, differs bool) problem.Problem {
-				severity := map[bool]problem.Severity{true: problem.Error, false: problem.Warning}[differs]
-				return problem.Problem{Severity: severity, Node: name, Message: name[1:] + " ms"}
+				var found problem.Findings
+				found.Report(problem.WarningIf(!differs), problem.Problem{Node: name, Message: name[1:] + " ms"})
+				return found.Problems[0]
 			})})
 		}, "n1: 1 ms (31 nodes have similar warnings; use -v to list them) error n7: 7 ms the nodes are not suitable for a cluster"},
 		"updates": {func(sh *shared) {
@@ -95,7 +96,7 @@ func TestVerboseErrorsHaveTheCommandForEachOf32Nodes(t *testing.T) {
 	sh, out := printingParts(true)
 	sh.ui.Unfolded = true
 	sh.ui.printProblems(of32(func(name string, _ bool) problem.Problem {
-		return problem.Problem{Severity: problem.Error, Node: name, Message: "down"}.With(howto.Step("Start it", howto.Local("start "+name)))
+		return problem.Problem{Node: name, Message: "down"}.With(howto.Step("Start it", howto.Local("start "+name)))
 	}))
 	if got := strings.Count(out.String(), "start n"); got != 32 {
 		t.Errorf("got %d commands, want 32:\n%s", got, out)

@@ -22,7 +22,7 @@ func (ui *console) printProblems(ps problem.Problems) {
 	for i, p := range ps {
 		text := ui.textOf(p)
 		word := "error"
-		if p.Severity == problem.Warning {
+		if p.Severity() == problem.Warning {
 			word = "warning"
 		}
 		fmt.Fprintf(w, "%s: %s\n", word, cli.Lines(text))
@@ -106,7 +106,7 @@ type sameCause struct {
 }
 
 func causeOf(p problem.Problem) sameCause {
-	cause := sameCause{severity: p.Severity, kind: p.Kind, message: p.Message, hasNode: p.Node != ""}
+	cause := sameCause{severity: p.Severity(), kind: p.Kind, message: p.Message, hasNode: p.Node != ""}
 	switch {
 	case p.Code == problem.CodeUnfinished:
 	case cause.hasNode:
@@ -141,7 +141,7 @@ func (ui *console) printProblemSection(w io.Writer, ps problem.Problems) {
 func (ui *console) printProblem(w io.Writer, p problem.Problem) {
 	text := ui.textOf(p)
 	style := cli.Bad
-	if p.Severity == problem.Warning {
+	if p.Severity() == problem.Warning {
 		style = cli.Warn
 	}
 	fmt.Fprint(w, ui.Paragraph(ui.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
@@ -195,7 +195,8 @@ func (ui *console) foldProblems(ps problem.Problems) problem.Problems {
 // each node.
 func foldCauses(ui *console, causes []doctor.Cause) []doctor.Cause {
 	return foldByNode(ui, causes, func(c *doctor.Cause) *string { return &c.Node }, func(c doctor.Cause) string {
-		cause := causeOf(problem.Problem{Severity: c.Severity, Node: c.Node, Message: c.Message}.With(c.Steps))
+		cause := causeOf(problem.Problem{Node: c.Node, Message: c.Message}.With(c.Steps))
+		cause.severity = c.Severity
 		if c.Code == problem.CodeHalfDone || c.Code == problem.CodeHung { // their remedies are for one node at a time
 			return fmt.Sprintf("%q %q %#v", c.Node, c.Code, cause)
 		}
@@ -247,7 +248,7 @@ func foldFindings(ui *console, ps problem.Problems) problem.Problems {
 	var folded problem.Problems
 	for _, alike := range lists.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy.String()) }) {
 		nodes := len(lists.GroupBy(alike, func(p problem.Problem) string { return p.Node }))
-		if ui.Folds(nodes) && alike[0].Severity == problem.Warning {
+		if ui.Folds(nodes) && alike[0].Severity() == problem.Warning {
 			alike[0].Message += fmt.Sprintf(" (%d nodes have similar warnings; use -v to list them)", nodes)
 			alike = alike[:1]
 		}

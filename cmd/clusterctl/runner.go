@@ -210,7 +210,7 @@ func (runner *taskRunner) withTimeoutProblem(problems problem.Problems, err erro
 	timeout := &problems[0]
 	isBare := isBareDeadline(err)
 	if timeout.Node != "" || timeout.Code != problem.CodeFailed || !isBare && !errors.Is(err, expired) {
-		problems = append(problems, problem.Problem{Severity: problem.Error, Message: expired.Error()})
+		problems = append(problems, problem.Problem{Message: expired.Error()})
 		timeout = &problems[len(problems)-1]
 	} else if isBare {
 		timeout.Message = expired.Error()

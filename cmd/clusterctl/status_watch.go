@@ -299,7 +299,7 @@ func (w *statusWatch) writeProblems(out io.Writer) {
 		fmt.Fprintf(out, "\nProblems (for remedies, run %s):\n", cli.Clean(w.ui.completed(howto.Tool("doctor")).String()))
 	}
 	for _, p := range w.ui.foldProblems(s.Problems) {
-		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity]
+		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity()]
 		text, _, _ := strings.Cut(p.Message, "\n")
 		fmt.Fprintf(out, "  %s  %s\n", st.Style(style, fmt.Sprintf("%-7s", p.Severity)), cli.Clean(withNode(p.Node, text)))
 	}

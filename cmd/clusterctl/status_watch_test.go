@@ -28,7 +28,7 @@ func watched() *statusWatch {
 				{Name: "n3", ID: 3, Votes: 1},
 			},
 			Partitions: [][]string{{"n1", "n2"}, {"n3"}},
-			Problems:   problem.Problems{{Severity: problem.Error, Code: problem.CodePartition, Message: "the cluster is split: n1+n2 | n3"}},
+			Problems:   problem.Problems{{Code: problem.CodePartition, Message: "the cluster is split: n1+n2 | n3"}},
 		},
 		past: []event{{time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), "n3 is no member any more"}, {time.Date(2026, 1, 2, 3, 4, 7, 0, time.UTC), "n3 does not answer"}},
 	}
@@ -78,7 +78,7 @@ func TestWatchFrameFitsTheScreen(t *testing.T) {
 			if i >= 32-bad {
 				n.Member, n.Corosync = false, "inactive"
 				w.past = append(w.past, event{time.Now(), n.Name + " is no member any more"})
-				w.status.Problems = append(w.status.Problems, problem.Problem{Severity: problem.Error, Node: n.Name, Message: "corosync is not running"})
+				w.status.Problems = append(w.status.Problems, problem.Problem{Node: n.Name, Message: "corosync is not running"})
 			}
 			w.status.Nodes = append(w.status.Nodes, n)
 		}

@@ -86,9 +86,9 @@ func ofDiagnosis(d *cluster.Diagnosis, err error) Outcome {
 	if err != nil {
 		return Outcome{Err: err}
 	}
-	var o Outcome
+	var found problem.Findings
 	for _, c := range d.Causes {
-		o.Findings = append(o.Findings, problem.Problem{Severity: c.Severity, Code: c.Code, Node: c.Node, Message: c.Message})
+		found.Report(c.Severity, problem.Problem{Code: c.Code, Node: c.Node, Message: c.Message})
 	}
-	return o
+	return Outcome{Findings: found.Problems}
 }

@@ -28,7 +28,7 @@ type Finding struct {
 
 // Of returns the finding of a check that planners use too, and that therefore reports a problem.
 func Of(p problem.Problem) Finding {
-	f := Finding{Check: checkOf(p.Code), Code: p.Code, Severity: p.Severity, Node: p.Node, Message: p.Message, Remedy: p.Remedy}
+	f := Finding{Check: checkOf(p.Code), Code: p.Code, Severity: p.Severity(), Node: p.Node, Message: p.Message, Remedy: p.Remedy}
 	if p.Node != "" {
 		f.Nodes = []string{p.Node}
 	}
@@ -46,11 +46,11 @@ func OfAll(ps problem.Problems) []Finding {
 
 // AsProblems returns findings as status prints them. The result is never nil.
 func AsProblems(all []Finding) problem.Problems {
-	ps := problem.Problems{}
+	found := problem.Findings{Problems: problem.Problems{}}
 	for _, f := range all {
-		ps = append(ps, problem.New(f.Severity, f.Code, f.Node, f.Remedy, "%s", f.Message))
+		found.Report(f.Severity, problem.New(f.Code, f.Node, f.Remedy, "%s", f.Message))
 	}
-	return ps
+	return found.Problems
 }
 
 // LeadsTo reports whether another finding follows from f. Its code must be one that f explains.

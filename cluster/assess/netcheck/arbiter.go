@@ -50,7 +50,7 @@ func (c *Check) addArbiterPath(from string, got *probe.Connects) {
 }
 
 // findArbiter judges the ways to the host of the quorum device.
-func (c *Check) findArbiter(ps *problem.Problems) {
+func (c *Check) findArbiter(ps *problem.Findings) {
 	var closed, slow []node.Trouble
 	for _, p := range c.arbiter {
 		switch t := (node.Trouble{From: p.From, To: p.To, Port: p.Port}); {

@@ -87,7 +87,7 @@ type Check struct {
 	impact  []status.Impact
 	paths   []Path
 	arbiter []ArbiterPath
-	found   problem.Problems
+	found   problem.Findings
 }
 
 // checkLink is a link to be measured.
@@ -136,7 +136,7 @@ func (c *Check) AddPaths(paths ...Path) { c.paths = append(c.paths, paths...) }
 // s.Nodes. unreached has the problems of the nodes that did not answer, or could not be named.
 func OfNodes(s Spec, facts []*node.Facts, founding Founding, unreached problem.Problems) *Check {
 	c := newCheck(s, facts)
-	c.found = unreached
+	c.found.Problems = unreached
 	c.transport = founding.Transport
 	c.named = founding.HasNames
 	for _, p := range founding.Problems {
@@ -145,8 +145,8 @@ func OfNodes(s Spec, facts []*node.Facts, founding Founding, unreached problem.P
 		}
 		isSetAside := p.Code == problem.CodeOtherCluster || p.Code == problem.CodeKeyExists // create does that with old files
 		isMeasured := p.Code == problem.CodeMTU                                             // the check reports it later
-		if p.Severity == problem.Error || !isSetAside && !isMeasured {
-			c.found = append(c.found, p)
+		if p.Severity() == problem.Error || !isSetAside && !isMeasured {
+			c.found.Append(p)
 		}
 	}
 	c.addLinks(corosyncconf.Config{Nodes: founding.Nodes}, func(n corosyncconf.Node) string { return n.Name })
@@ -157,13 +157,13 @@ func OfNodes(s Spec, facts []*node.Facts, founding Founding, unreached problem.P
 func OfCluster(s Spec, v *view.View) *Check {
 	c := newCheck(s, v.ReachedFacts())
 	c.cluster = v
-	c.found = append(splitbrain.Find(v), c.found...)
+	c.found.Problems = append(splitbrain.Find(v), c.found.Problems...)
 	conf := v.EffectiveConfig()
 	c.transport, c.device = conf.Totem.Transport, conf.Quorum.Device
 	for _, n := range v.Nodes {
 		switch {
 		case n.Facts == nil:
-			c.found = append(c.found, problem.OfNode(n.Name, n.Err))
+			c.found.Append(problem.OfNode(n.Name, n.Err))
 		case n.Conf != nil && n.Conf.Name != "":
 			switch {
 			case node.SameLabel(n.Facts.Hostname, n.Conf.Name), v.NamesAreAliases(): // corosync needs no more than an equal first label
@@ -171,14 +171,14 @@ func OfCluster(s Spec, v *view.View) *Check {
 				c.found.Warn(problem.CodeHostname, n.Name, howto.None,
 					"the node name does not match the machine's host name %s", n.Facts.Hostname)
 			default:
-				machine.RefuseOtherName(&c.found, n.Facts, n.Conf.Name)
+				machine.RefuseOtherName(&c.found.Problems, n.Facts, n.Conf.Name)
 			}
-			machine.CheckMachine(&c.found, n.Facts, n.Conf.Name)
+			machine.CheckMachine(&c.found.Problems, n.Facts, n.Conf.Name)
 		default:
-			machine.CheckMachine(&c.found, n.Facts, n.Facts.Hostname)
+			machine.CheckMachine(&c.found.Problems, n.Facts, n.Facts.Hostname)
 		}
 	}
-	machine.CheckSideBySide(&c.found, v.ReachedFacts())
+	machine.CheckSideBySide(&c.found.Problems, v.ReachedFacts())
 	labels := map[int]string{}
 	for _, n := range v.Nodes {
 		if n.Conf != nil {
@@ -227,7 +227,7 @@ func (c *Check) addLinks(conf corosyncconf.Config, name func(corosyncconf.Node) 
 			if a = a.Unmap(); err != nil {
 				c.named = true
 				var ok bool
-				if a, ok = machine.ResolveAddress(&c.found, f.Node, n.Addrs[number], number, f, []*node.Facts{f}); !ok {
+				if a, ok = machine.ResolveAddress(&c.found.Problems, f.Node, n.Addrs[number], number, f, []*node.Facts{f}); !ok {
 					continue
 				}
 			}

@@ -227,7 +227,7 @@ func TestWhatACheckFinds(t *testing.T) {
 			fit := true
 			for _, p := range f.Findings {
 				got = append(got, fmt.Sprintf("%s %s %s: %s", p.Severity, p.Code, p.Node, p.Message))
-				fit = fit && p.Severity == problem.Warning
+				fit = fit && p.Severity() == problem.Warning
 				if p.Remedy.String() == "" {
 					t.Errorf("%s: no remedy", p)
 				}

@@ -16,9 +16,9 @@ func TestAToolThatFailedIsAWarning(t *testing.T) {
 		nodetest.Section("storage", 127, ""): 1, nodetest.Section("datacenter", 137, ""): 1, nodetest.Section("filter", 124, ""): 1,
 	} {
 		sec, err := node.ParseSections([]byte(nodetest.EmptySections(nodetest.SurveySections+" end") + section))
-		var found problem.Problems
+		var found problem.Findings
 		netcheck.CheckLinkDevices(&found, clustertest.Running(t, 1, 1, nil).View(t), map[string]*netcheck.Survey{"n1": netcheck.ParseSurvey(sec)})
-		if err != nil || len(found) != want {
+		if err != nil || len(found.Problems) != want {
 			t.Errorf("%q: %v, %v", section, found, err)
 		}
 	}

@@ -29,7 +29,7 @@ const (
 
 // Result judges what the check has found and measured.
 func (c *Check) Result() *Result {
-	ps := slices.Clone(c.found)
+	ps := problem.Findings{Problems: slices.Clone(c.found.Problems)}
 	c.findNames(&ps)
 	c.findLibraries(&ps)
 	for _, name := range c.names {
@@ -41,7 +41,7 @@ func (c *Check) Result() *Result {
 		for _, l := range c.links {
 			rings = append(rings, l.addrs[name])
 		}
-		s.Boot.Warn(&ps, c.machine(name), rings...)
+		ps.Report(problem.Warning, s.Boot.Describe(c.machine(name), rings...)...)
 		for _, f := range s.inFile {
 			ps.Warn(problem.CodeInterfaces, name, howto.Say(f.Remedy), "%s: %s", node.InterfacesPath, f.Message)
 		}
@@ -56,10 +56,10 @@ func (c *Check) Result() *Result {
 		c.findFirewalls(&ps, l)
 	}
 	c.findArbiter(&ps)
-	slices.SortStableFunc(ps, func(a, b problem.Problem) int { // errors first
-		return strings.Compare(string(a.Severity), string(b.Severity))
+	slices.SortStableFunc(ps.Problems, func(a, b problem.Problem) int { // errors first
+		return strings.Compare(string(a.Severity()), string(b.Severity()))
 	})
-	f := &Result{Schema: 1, Fit: ps.Err() == nil, Paths: c.paths, Arbiter: c.arbiter, Findings: ps, Impact: c.impact}
+	f := &Result{Schema: 1, Fit: ps.Err() == nil, Paths: c.paths, Arbiter: c.arbiter, Findings: ps.Problems, Impact: c.impact}
 	if f.Paths == nil {
 		f.Paths = []Path{}
 	}
@@ -71,7 +71,7 @@ func (c *Check) Result() *Result {
 
 // findNames finds node names that resolve to a loopback address, to another machine, or to
 // different addresses on different nodes.
-func (c *Check) findNames(ps *problem.Problems) {
+func (c *Check) findNames(ps *problem.Findings) {
 	report := ps.Warn
 	if c.named {
 		report = ps.Add
@@ -155,7 +155,7 @@ func (c *Check) allFacts() []*node.Facts {
 	return all
 }
 
-func (c *Check) findLibraries(ps *problem.Problems) {
+func (c *Check) findLibraries(ps *problem.Findings) {
 	for _, lib := range []string{"libqb", "libknet"} {
 		have := map[string][]string{}
 		for _, name := range c.names {
@@ -179,7 +179,7 @@ const BondRemedy = "Use active-backup mode, or configure two separate corosync l
 
 // findDevices finds interfaces that corosync would share with other traffic, and bonds that are
 // degraded or in a mode that does not suit corosync.
-func (c *Check) findDevices(ps *problem.Problems) {
+func (c *Check) findDevices(ps *problem.Findings) {
 	for _, name := range c.names {
 		s := c.surveys[name]
 		if s == nil {
@@ -212,13 +212,13 @@ func (c *Check) findDevices(ps *problem.Problems) {
 			c.findSharing(ps, name, s, l.number, dev)
 			nics[l.number] = s.stack.NICs(dev)
 		}
-		machine.CompareLinkNICs(ps, name, nics)
+		machine.CompareLinkNICs(&ps.Problems, name, nics)
 	}
 }
 
 // findLoss finds addresses that a node will lose without anyone changing them: temporary
 // IPv6 addresses, and those that another interface gets at the next boot.
-func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev string) {
+func findLoss(ps *problem.Findings, name string, s *Survey, l checkLink, dev string) {
 	a := l.addrs[name]
 	if s.temporary[a] {
 		ps.Add(problem.CodeAddress, name,
@@ -233,7 +233,7 @@ func findLoss(ps *problem.Problems, name string, s *Survey, l checkLink, dev str
 	}
 }
 
-func (c *Check) findSharing(ps *problem.Problems, name string, s *Survey, link int, dev string) {
+func (c *Check) findSharing(ps *problem.Findings, name string, s *Survey, link int, dev string) {
 	const remedy = "Use a dedicated interface for corosync. If other traffic saturates this one, the cluster will lose its token."
 	var guests []string
 	for _, part := range s.stack.Parts(dev) {
@@ -263,7 +263,7 @@ func (c *Check) findSharing(ps *problem.Problems, name string, s *Survey, link i
 }
 
 // findPaths judges the measurements of a link.
-func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
+func (c *Check) findPaths(ps *problem.Findings, l checkLink) {
 	wrongMTU := problem.Warning
 	if c.transport != "knet" { // knet finds out the right size and sends smaller packets
 		wrongMTU = problem.Error
@@ -291,7 +291,7 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 	}
 	say := func(severity problem.Severity, code problem.Code, remedy howto.Remedy, format string, ts []node.Trouble, unit string) {
 		for _, g := range node.GroupTroubles(ts) {
-			*ps = append(*ps, problem.New(severity, code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
+			ps.Report(severity, problem.New(code, g.Node, remedy, format, l.number, g.Where, g.ValueRange(unit)))
 		}
 	}
 	say(problem.Error, problem.CodeUnmeasured, howto.Step("Allow UDP ports 5405 to 5412, or run the check while corosync is stopped"),
@@ -316,15 +316,15 @@ func (c *Check) findPaths(ps *problem.Problems, l checkLink) {
 
 // findFirewalls finds the rules that block a link's own port. Probes can miss them, because a running node is probed on a
 // spare port.
-func (c *Check) findFirewalls(ps *problem.Problems, l checkLink) {
+func (c *Check) findFirewalls(ps *problem.Findings, l checkLink) {
 	from, to := node.PortsToOpen(l.port)
 	for _, name := range c.names {
 		for _, b := range c.blockingFilters(l, name) {
 			opening := b.Filter.OpeningFor(from, to, c.surveys[name].on[l.addrs[name]])
-			found := problem.New(problem.Error, problem.CodeFirewall, name, opening.HowTo(),
+			found := problem.New(problem.CodeFirewall, name, opening.HowTo(),
 				"link %d: %s (%s)", l.number, b.Describe(l.port), b.Filter.RuleText())
-			if !slices.ContainsFunc(*ps, func(p problem.Problem) bool { return p.Node == name && p.Remedy == found.Remedy }) {
-				*ps = append(*ps, found)
+			if !slices.ContainsFunc(ps.Problems, func(p problem.Problem) bool { return p.Node == name && p.Remedy == found.Remedy }) {
+				ps.Append(found)
 			}
 		}
 	}
@@ -450,7 +450,7 @@ func leastMTU(mtus map[int][]string, nodes ...string) int {
 }
 
 // FindMTUs finds interfaces whose MTU differs from that of most nodes in a network.
-func FindMTUs(ps *problem.Problems, severity problem.Severity, network string, mtus map[int][]string) {
+func FindMTUs(ps *problem.Findings, severity problem.Severity, network string, mtus map[int][]string) {
 	if len(mtus) < 2 {
 		return
 	}
@@ -459,7 +459,7 @@ func FindMTUs(ps *problem.Problems, severity problem.Severity, network string, m
 	for _, mtu := range sizes {
 		for _, name := range mtus[mtu] {
 			if mtu != usual {
-				*ps = append(*ps, problem.New(severity, problem.CodeMTU, name, howto.Step("Set the same MTU on all interfaces in this network"),
+				ps.Report(severity, problem.New(problem.CodeMTU, name, howto.Step("Set the same MTU on all interfaces in this network"),
 					"%s: the MTU is %d on this node, but %d on %s", network, mtu, usual, problem.AndList(mtus[usual])))
 			}
 		}
@@ -468,7 +468,7 @@ func FindMTUs(ps *problem.Problems, severity problem.Severity, network string, m
 
 // CheckLinkDevices warns of the bonds and the other traffic under the links of a cluster. It
 // measures nothing.
-func CheckLinkDevices(ps *problem.Problems, v *view.View, surveys map[string]*Survey) {
+func CheckLinkDevices(ps *problem.Findings, v *view.View, surveys map[string]*Survey) {
 	c := OfCluster(Spec{}, v)
 	c.surveys = surveys
 	c.findDevices(ps)

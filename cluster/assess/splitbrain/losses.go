@@ -61,7 +61,7 @@ func (c *planCheck) warnOfLosses() {
 	}
 
 	if stopped := c.lastQuorumStopped(); len(stopped) > 0 {
-		c.addLoss(stopped, problem.New(problem.Error, problem.CodeQuorum, "", howto.None,
+		c.addLoss(stopped, problem.New(problem.CodeQuorum, "", howto.None,
 			"no node will have quorum afterwards, because corosync stops on the last ones that have it"))
 	}
 
@@ -103,7 +103,7 @@ func (c *planCheck) warnOfLoss(w quorumcheck.Witness, condition, step string, lo
 	if w.IsBrief {
 		remedy, duration = howto.None, " for a moment"
 	}
-	c.addLoss(losers, problem.New(problem.Error, problem.CodeQuorum, "", remedy,
+	c.addLoss(losers, problem.New(problem.CodeQuorum, "", remedy,
 		"%s%s may lose quorum%s (%d of %d votes, %d required) in this step: %s",
 		condition, problem.NamesOrCount(w.Nodes), duration, w.Tally.Votes, w.Tally.Expected, w.Tally.Quorum, step))
 }

@@ -110,7 +110,7 @@ func howToStopSide(v *view.View, p *view.Partition) howto.Remedy {
 		work = "may be running guests"
 	case slices.ContainsFunc(p.Seen, func(n *view.Node) bool { return len(pacemaker.PromotedOn(side, n)) > 0 }):
 		work = "is running " + listWork(resources)
-		commands = []howto.Command{howto.Tool(append(stop, "--force")...)} // no node on this side can take over
+		commands = []howto.Command{howto.Tool(append(stop, "--accept", string(problem.CodeNoSuccessor))...)} // no node on this side can take over
 	case len(resources) > 0:
 		work = "is running " + listWork(resources)
 	case slices.ContainsFunc(p.Seen, hasUnknownResources):

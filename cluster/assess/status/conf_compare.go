@@ -35,6 +35,7 @@ func Values(v *view.View, path *corosyncconf.KeyPath) (*ConfValues, error) {
 		return nil, err
 	}
 	all := &ConfValues{Settings: settings}
+	var differences problem.Findings
 	for _, c := range Confs(v) {
 		n := NodeValues{Conf: c, Effective: map[string]string{}}
 		has, runs := settings, settings // what is not known counts as the cluster's
@@ -60,12 +61,13 @@ func Values(v *view.View, path *corosyncconf.KeyPath) (*ConfValues, error) {
 			continue
 		}
 		if !slices.Equal(valuesOf(has), valuesOf(settings)) {
-			all.Differences.Warn(problem.CodeConfigDrift, c.Node, howto.None, "corosync.conf on this node has %s", valuesText(has))
+			differences.Warn(problem.CodeConfigDrift, c.Node, howto.None, "corosync.conf on this node has %s", valuesText(has))
 		}
 		if !slices.Equal(valuesOf(runs), valuesOf(has)) && !hasOtherFormAtRuntime(*path) {
-			all.Differences.Warn(problem.CodeConfigPending, c.Node, howto.None, "corosync is running with %s", valuesText(runs))
+			differences.Warn(problem.CodeConfigPending, c.Node, howto.None, "corosync is running with %s", valuesText(runs))
 		}
 	}
+	all.Differences = differences.Problems
 	return all, nil
 }
 

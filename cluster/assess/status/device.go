@@ -96,6 +96,7 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		s.Host = arbiter.Facts.Hostname
 		s.Arbiter = DeviceArbiter{Reachable: true, Version: arbiter.Version, Clusters: len(arbiter.Clusters)}
 	}
+	found := problem.Findings{Problems: s.Problems}
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Conf == nil {
@@ -108,21 +109,22 @@ func NewDevice(v *view.View, seen map[string]*node.DeviceMember, arbiter *node.A
 		state := DeviceOnNode(v, n, seen[n.Name], arbiter)
 		s.Nodes = append(s.Nodes, state)
 		if m := seen[n.Name]; m != nil && m.ToolErr != nil && (state.State == "unknown" || state.Certificate == "unknown") {
-			s.Problems.Warn(problem.CodeNoAnswer, n.Name, howto.Step("Install or repair the tool that failed"),
+			found.Warn(problem.CodeNoAnswer, n.Name, howto.Step("Install or repair the tool that failed"),
 				"cannot query the quorum device: %v", m.ToolErr)
 		}
 		if view.IsActive(n) && !state.Voting {
-			s.Problems = append(s.Problems, DeviceProblem(v, n, seen[n.Name], arbiter, err))
+			found.Append(DeviceProblem(v, n, seen[n.Name], arbiter, err))
 		}
 	}
-	s.Problems = append(s.Problems, advice.WhyUnknown(v)...)
+	found.Append(advice.WhyUnknown(v)...)
 	if arbiter == nil {
 		p := problem.OfNode(d.Host, err)
 		p.Message = "cannot query the arbiter: " + p.Message
-		s.Problems.Report(true, p)
-		return s
+		found.Report(problem.Warning, p)
+	} else {
+		found.Append(StrangersAt(v, arbiter)...)
 	}
-	s.Problems = append(s.Problems, StrangersAt(v, arbiter)...)
+	s.Problems = found.Problems
 	return s
 }
 
@@ -227,10 +229,10 @@ func DeviceProblem(v *view.View, n *view.Node, m *node.DeviceMember, arbiter *no
 	host, repair := conf.Host, RepairDeviceRemedy(v, arbiter)
 	const silent = "the quorum device is not voting: "
 	silently := func(remedy howto.Remedy, format string, args ...any) problem.Problem {
-		return problem.New(problem.Error, problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
+		return problem.New(problem.CodeDeviceSilent, n.Name, remedy, silent+format, args...)
 	}
 	untrusted := func(remedy howto.Remedy, format string, args ...any) problem.Problem {
-		return problem.New(problem.Error, problem.CodeCertificate, n.Name, remedy, silent+format, args...)
+		return problem.New(problem.CodeCertificate, n.Name, remedy, silent+format, args...)
 	}
 	usesTLS := conf.TLS != "off"
 	failsHandshake := usesTLS && m != nil && m.Reached && d.State != "stopped" && d.State != "connected"

@@ -28,14 +28,14 @@ import (
 
 // findCorosyncFaults leaves out the faults that another one explains: if a node is down, its links are down too.
 func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names map[node.ID]string, parts []*view.Partition) []finding.Finding {
-	ps := splitbrain.Find(v)
+	ps := problem.Findings{Problems: splitbrain.Find(v)}
 	diagnoseOperations(&ps, v.AfterMissedRollbacks()) // it blocks every other repair
 	diagnoseQuorum(&ps, v, s, parts)
 	if len(parts) > 1 {
 		diagnoseSplit(&ps, v, s, parts)
 	}
-	if !advice.CheckNodelist(&ps, v) {
-		return finding.OfAll(append(ps, advice.WhyUnknown(v)...))
+	if !advice.CheckNodelist(&ps.Problems, v) {
+		return finding.OfAll(append(ps.Problems, advice.WhyUnknown(v)...))
 	}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; view.IsActive(n) && n.Facts.Runtime.Err != nil && view.LacksProvider(n) {
@@ -43,13 +43,13 @@ func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names
 		}
 		diagnoseNode(&ps, v, &v.Nodes[i], s.Nodes[i])
 		if v.Nodes[i].Facts == nil {
-			advice.HintAtPmxcfs(v, &ps[len(ps)-1])
+			advice.HintAtPmxcfs(v, &ps.Problems[len(ps.Problems)-1])
 		}
 	}
 	diagnoseMembers(&ps, v, s, names, parts)
 	diagnoseConfig(&ps, v, s, conf)
 
-	all := slices.Concat(finding.OfAll(advice.MergeNotRoot(v, ps)), findDownLinks(v, s), findSilentDevices(v))
+	all := slices.Concat(finding.OfAll(advice.MergeNotRoot(v, ps.Problems)), findDownLinks(v, s), findSilentDevices(v))
 	return withHalfAdded(withOutdated(all, v), v)
 }
 
@@ -57,11 +57,11 @@ func findCorosyncFaults(v *view.View, s *Status, conf corosyncconf.Config, names
 func runDoctor() howto.Remedy { return howto.Step("To find the cause, run", howto.Tool("doctor")) }
 
 // diagnoseQuorum finds that corosync runs nowhere, or that quorum is lost.
-func diagnoseQuorum(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
+func diagnoseQuorum(ps *problem.Findings, v *view.View, s *Status, parts []*view.Partition) {
 	runs := slices.ContainsFunc(v.Nodes, func(n view.Node) bool { return view.IsActive(&n) })
 	switch {
 	case len(parts) == 0 && v.HasUnreadableNode(): // diagnoseNode names the nodes that did not answer
-	case len(parts) == 0 && !advice.CheckProvider(ps, v): // CheckProvider has added the problem
+	case len(parts) == 0 && !advice.CheckProvider(&ps.Problems, v): // CheckProvider has added the problem
 	case len(parts) == 0 && runs:
 		ps.Add(problem.CodeNotQuorate, "", runDoctor(), "corosync is running, but no node reports a membership")
 	case len(parts) == 0 && !v.AsIfUpdated().HaveOneFile():
@@ -102,7 +102,7 @@ func findSilentDevices(v *view.View) []finding.Finding {
 }
 
 // diagnoseSplit reports a split: the nodes that answer have more than one membership.
-func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.Partition) {
+func diagnoseSplit(ps *problem.Findings, v *view.View, s *Status, parts []*view.Partition) {
 	remedy := cmp.Or(advice.HowToRejoin(v), advice.HowToStopAhead(v), howto.Join(howto.Step("Check the network between the partitions"), runDoctor()))
 	if gone := unlistedPartitions(parts); len(gone) == len(parts)-1 {
 		var commands []howto.Command
@@ -122,7 +122,7 @@ func diagnoseSplit(ps *problem.Problems, v *view.View, s *Status, parts []*view.
 }
 
 // diagnoseOperations finds operations that are running, and those that were interrupted.
-func diagnoseOperations(ps *problem.Problems, v *view.View) {
+func diagnoseOperations(ps *problem.Findings, v *view.View) {
 	for _, op := range v.Operations() {
 		user, host, started := op.By()
 		by := fmt.Sprintf("started by %s@%s at %s: %s", user, host, started.Format("2006-01-02T15:04:05Z"), op.Command)
@@ -176,20 +176,20 @@ func withMembership(message string, isMember bool) string {
 	return fmt.Sprintf("%s (the reachable nodes do not see it as a member)", message)
 }
 
-func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
+func diagnoseNode(ps *problem.Findings, v *view.View, n *view.Node, s Node) {
 	unread := n.Facts.Unread()
-	*ps = append(*ps, unread...)
+	ps.Append(unread...)
 
 	switch f := n.Facts; {
 	case f == nil:
-		*ps = append(*ps, unreachedProblem(v, n))
+		ps.Append(unreachedProblem(v, n))
 	case f.UID != 0, n.Conf == nil && len(unread) > 0: // too little is known to say more
 	case f.IsUnmanaged:
-		*ps = append(*ps, machine.Unmanaged(n))
+		ps.Append(machine.Unmanaged(n))
 	case n.Conf == nil:
-		*ps = append(*ps, advice.NotListed(v, n))
+		ps.Report(problem.Warning, advice.NotListed(v, n))
 	case s.Reinstalled:
-		*ps = append(*ps, v.NewMachine(n))
+		ps.Append(v.NewMachine(n))
 	case f.Corosync.Major == 0 && f.Knows(node.PartVersion):
 		ps.Add(problem.CodeNotInstalled, n.Name,
 			howto.Step("Install corosync on the node", howto.Shell(machine.InstallHint(f.OS, "corosync"))),
@@ -202,7 +202,7 @@ func diagnoseNode(ps *problem.Problems, v *view.View, n *view.Node, s Node) {
 			p.Message = withMembership(p.Message, false)
 			p.SetRemedy(howto.Step("To find out why the node left the cluster, run", howto.Tool("doctor")))
 		}
-		*ps = append(*ps, p)
+		ps.Append(p)
 	case s.Corosync == "inactive" && view.IsDetached(f):
 		ps.Add(problem.CodePmxcfs, n.Name, runDoctor(), "corosync is not running, and pmxcfs is running in local mode")
 	case s.Corosync == "failed":
@@ -264,7 +264,7 @@ func startAgain(v *view.View, n *view.Node) howto.Remedy {
 
 // diagnoseMembers finds offline nodes that have missed a change, and members that
 // corosync.conf does not list.
-func diagnoseMembers(ps *problem.Problems, v *view.View, s *Status, names map[node.ID]string, parts []*view.Partition) {
+func diagnoseMembers(ps *problem.Findings, v *view.View, s *Status, names map[node.ID]string, parts []*view.Partition) {
 	if len(parts) == 0 {
 		return
 	}
@@ -333,7 +333,7 @@ func hasUsableKey(f *node.Facts) bool {
 
 // diagnoseConfig finds files that differ between nodes, and files that differ from the
 // running configuration.
-func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosyncconf.Config) {
+func diagnoseConfig(ps *problem.Findings, v *view.View, s *Status, conf corosyncconf.Config) {
 	files := advice.NewFileChecker(v)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
@@ -341,7 +341,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 			continue
 		}
 		if n.Facts.Holder == nil || files.Verdict(n.Facts) != view.FileDiffers { // the operation that holds the node may be changing the file
-			files.CheckLoaded(ps, n)
+			files.CheckLoaded(&ps.Problems, n)
 		}
 		if !n.Facts.Knows(node.PartPmxcfs) {
 			continue
@@ -368,7 +368,7 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 			"the authkey has not been rotated since it was readable by users other than root on %s", problem.AndList(exposed))
 	}
 	if risk, isAtRisk := advice.ReloadRisk(v); isAtRisk {
-		*ps = append(*ps, risk)
+		ps.Report(problem.Warning, risk)
 	} else if parts := view.Partitions(v); len(parts) > 0 && conf.ExpectedVotes() > 0 {
 		q := parts[0].QuorumStatus()
 		if least, most := view.ExpectedRange(conf, q); q.Expected < least || q.Expected > most {
@@ -378,15 +378,15 @@ func diagnoseConfig(ps *problem.Problems, v *view.View, s *Status, conf corosync
 	}
 	isBusy := func(f *node.Facts) bool { return len(f.Ops) > 0 }
 	if pair, isPair := v.Pair(); isPair && !slices.ContainsFunc(v.ReachedFacts(), isBusy) {
-		advice.FindSpareVotes(ps, pair, problem.Warning)
+		ps.Report(problem.Warning, advice.FindSpareVotes(pair)...)
 	}
 }
 
 // diagnosePmxcfs finds what is wrong with Proxmox VE on a node where corosync runs.
-func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
+func diagnosePmxcfs(ps *problem.Findings, v *view.View, n *view.Node) {
 	p := n.Facts.PVE
 	switch {
-	case !pve.CheckConf(v, ps, n):
+	case !pve.CheckConf(v, &ps.Problems, n):
 	case ha.IsOff(v, n.Facts) && n.Facts.Holder == nil:
 		remedy := howto.Step("Start the HA services", howto.Tool("start", n.Name))
 		if !n.Facts.Units[ha.LrmUnit].Enabled || !n.Facts.Units[ha.CrmUnit].Enabled {
@@ -401,7 +401,7 @@ func diagnosePmxcfs(ps *problem.Problems, v *view.View, n *view.Node) {
 }
 
 // diagnoseVersions finds nodes that run different versions of corosync.conf or of corosync.
-func diagnoseVersions(ps *problem.Problems, v *view.View, s *Status) {
+func diagnoseVersions(ps *problem.Findings, v *view.View, s *Status) {
 	running, corosyncs := map[uint64][]string{}, map[string][]string{}
 	for i, n := range v.Nodes {
 		if n.Facts == nil || n.Conf == nil || s.Nodes[i].Reinstalled {

@@ -61,7 +61,7 @@ func checkServices(v *view.View) []finding.Finding {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		for _, fault := range FindServiceFaults(v, n) {
-			f := finding.Of(problem.New(problem.Error, codeOf(n, fault), n.Name, HowToRestore(v, n, fault), "%s.service %s", fault.Unit, fault.State))
+			f := finding.Of(problem.New(codeOf(n, fault), n.Name, HowToRestore(v, n, fault), "%s.service %s", fault.Unit, fault.State))
 			f.Check, f.Unit = finding.CheckOfUnit(fault.Unit), fault.Unit
 			if slices.Contains(conveniences, fault.Unit) {
 				f.Severity = problem.Warning

@@ -183,8 +183,8 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 		s.Nodes = append(s.Nodes, Node{Name: n.Label(), ID: n.ID, Parked: true, Corosync: "unknown", Links: []Link{}})
 	}
 
-	ofClients := machine.FindUndelivered(v)
-	if len(ofClients) > 0 {
+	ofClients := problem.Findings{Problems: machine.FindUndelivered(v)}
+	if len(ofClients.Problems) > 0 {
 		s.Quorum.Survives = 0
 	}
 	haState := ha.Read(v)
@@ -196,12 +196,12 @@ func Diagnose(v *view.View) (*Status, []finding.Finding) {
 		s.Quorum.Caveat = cmp.Or(describeUnmodelled(model), pacemaker.FindCaveat(v), guest.FindCaveat(v))
 	}
 	pacemaker.Diagnose(&ofClients, v)
-	ofClients = append(ofClients, ceph.FindHeldOSDs(v)...)
+	ofClients.Append(ceph.FindHeldOSDs(v)...)
 	if on := pacemaker.Contact(v); on != nil {
 		s.Pacemaker = on.Facts.Pacemaker
 	}
 
-	found = slices.Concat(found, checkServices(v), finding.OfAll(ofClients))
+	found = slices.Concat(found, checkServices(v), finding.OfAll(ofClients.Problems))
 	s.Problems = finding.AsProblems(found)
 	if len(found) > 0 { // otherwise, what is stopped is so by the admin's rules
 		s.Impact = FindImpact(v)

@@ -113,7 +113,9 @@ func (j *judge) judgeBootAddresses(n *view.Node) {
 
 	if mayReboot(j.stop) {
 		j.check(func(ps *problem.Problems) { config.Refuse(ps, n, rings...) })
-	} else {
-		config.Warn(&j.Warnings, n, rings...)
+		return
+	}
+	for _, loss := range config.Describe(n, rings...) {
+		j.Warnings = append(j.Warnings, loss.AsNote(problem.Harmless("the admin wants the machine off, and its next boot is the same either way")))
 	}
 }

@@ -59,7 +59,7 @@ func (j *judge) judgeGuests() {
 // judgeMigrations records what could go wrong with the guests that move.
 func (j *judge) judgeMigrations(site *guest.Site, forecast guest.Forecast) {
 	for _, p := range forecast.Uncertainties {
-		if p.Severity == problem.Error {
+		if p.Severity() == problem.Error {
 			j.addHarm([]string{risk.LackOfMemory}, acceptedAs(problem.CodeMemory, p.Node, p))
 		} else {
 			j.addProblems(problem.Problems{p})

@@ -115,7 +115,7 @@ func (j *judge) judgeCeph(n *view.Node) {
 	case leavesPVE(j.v, j.stop) && j.stop.IsWholeCluster:
 		ceph.WarnOfDestroy(&j.Warnings, n.Name, m.Ceph)
 	case leavesPVE(j.v, j.stop):
-		j.check(func(ps *problem.Problems) { ceph.CheckRemoval(ps, n.Name, m.Ceph, j.stop.Force) })
+		j.check(func(ps *problem.Problems) { ceph.CheckRemoval(ps, n.Name, m.Ceph) })
 	case j.stop.Purpose == risk.PowerOff || j.stop.Purpose == risk.Park:
 		ceph.WarnOfPowerOff(&j.Warnings, n.Name, m.Ceph)
 	}

@@ -128,7 +128,8 @@ func AskToStop(
 	}
 	for _, outage := range d.Outages {
 		if outage.isAccepted {
-			answer.Warnings.Warn(outage.Code, outage.Node, howto.None, "%s (accepted)", outage.Message)
+			answer.Warnings.AddNote(problem.Harmless("it repeats what the admin has accepted, in the answer to a question"),
+				outage.Code, outage.Node, howto.None, "%s (accepted)", outage.Message)
 		}
 	}
 	return answer, nil

@@ -39,7 +39,7 @@ func (j *judge) addRisk(name string, r risk.Risk) {
 		return
 	}
 
-	p := problem.New(problem.Error, cmp.Or(r.AcceptCode(), problem.CodeResource), name, r.Remedy, "%s", r.Message)
+	p := problem.New(cmp.Or(r.AcceptCode(), problem.CodeResource), name, r.Remedy, "%s", r.Message)
 	j.addHarm(nil, p.AsHarm(r.HarmKind(), r.Subject))
 	if !r.IsUnknown {
 		j.Outages[len(j.Outages)-1].failing = r.Resources
@@ -61,8 +61,7 @@ func acceptedAs(code problem.Code, subject string, p problem.Problem) problem.Pr
 
 // asRefusal returns a problem as an error. If it is a harm, its remedy ends with the words that accept it.
 func asRefusal(p problem.Problem) problem.Problem {
-	p.Severity = problem.Error
-	return p.With(risk.OfferAccept(p.Remedy, p.Harm.Words()...))
+	return p.AsRefusal().With(risk.OfferAccept(p.Remedy, p.Harm.Words()...))
 }
 
 // applyAccepted marks the outages that the admin has accepted. --force accepts the lack of a successor, and with it the

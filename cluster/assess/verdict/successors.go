@@ -49,7 +49,7 @@ func (j *judge) judgeMissingSuccessors() {
 			continue
 		}
 
-		p := problem.New(problem.Error, problem.CodeNoSuccessor, "", r.Remedy,
+		p := problem.New(problem.CodeNoSuccessor, "", r.Remedy,
 			"%s cannot be promoted on any other node, so its latest data may be lost: %s", r.Resource, r.Reason)
 		if !j.evidence.IsDuringRun || j.mayLackSuccessor(r.Resource) {
 			j.addHarm([]string{r.Resource}, p.AsHarm(problem.LostData, r.Resource))
@@ -73,7 +73,7 @@ func (j *judge) refuseLaggingSuccessors() {
 			continue
 		}
 
-		j.refuseForSuccessor(problem.New(problem.Error, problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
+		j.refuseForSuccessor(problem.New(problem.CodeNoSuccessor, "", pacemaker.HowToCatchUp,
 			"%s is not ready to be promoted on %s", c.Resource, c), c.Resource)
 		j.Awaited = append(j.Awaited, c)
 	}

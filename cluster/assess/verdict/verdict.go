@@ -156,7 +156,7 @@ func (j *judge) check(run func(*problem.Problems)) {
 func (j *judge) addProblems(ps problem.Problems) {
 	for _, p := range ps {
 		switch {
-		case p.Severity == problem.Error:
+		case p.Severity() == problem.Error:
 			j.Refusals = append(j.Refusals, p)
 		case p.Harm != "":
 			j.addHarm(nil, p)
@@ -168,7 +168,7 @@ func (j *judge) addProblems(ps problem.Problems) {
 
 // addOutage records that the named resources or guests stay down, which needs the admin's consent.
 func (j *judge) addOutage(names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any) {
-	j.addHarm(names, problem.New(problem.Error, code, name, remedy, format, args...).AsHarm(problem.Outage, names...))
+	j.addHarm(names, problem.New(code, name, remedy, format, args...).AsHarm(problem.Outage, names...))
 }
 
 func (j *judge) addHarm(names []string, p problem.Problem) {
@@ -179,7 +179,7 @@ func (j *judge) addHarm(names []string, p problem.Problem) {
 func (j *judge) addHarmlessOutage(
 	reason problem.Reason, names []string, code problem.Code, name string, remedy howto.Remedy, format string, args ...any,
 ) {
-	j.Outages = append(j.Outages, Outage{Problem: problem.New(problem.Warning, code, name, remedy, format, args...).AsNote(reason), Names: names})
+	j.Outages = append(j.Outages, Outage{Problem: problem.New(code, name, remedy, format, args...).AsNote(reason), Names: names})
 }
 
 // judgeQuorum refuses a stop that costs the remaining nodes their quorum.
@@ -226,7 +226,7 @@ func (j *judge) judgeUnplaced() {
 
 	for _, n := range j.v.NodesIn(view.Unreadable) {
 		if slices.Contains(j.stop.Nodes, n.Name) {
-			j.addHarm(nil, problem.New(problem.Warning, problem.CodeQuorum, n.Name, howto.None,
+			j.addHarm(nil, problem.New(problem.CodeQuorum, n.Name, howto.None,
 				"the node may be in a partition that has quorum and would lose it: %s", view.WhyUnplaced(n)).AsHarm(problem.Outage, n.Name))
 		}
 	}
@@ -298,7 +298,7 @@ func (j *judge) judgeColdStart() {
 	remedy := howto.Join(howto.Step("Start all nodes together"),
 		howto.OrIf("If the offline nodes cannot be started, the only way to regain quorum is to lower the expected votes",
 			howto.Tool("expected", "VOTES")))
-	p := problem.New(problem.Warning, problem.CodeQuorum, "", remedy,
+	p := problem.New(problem.CodeQuorum, "", remedy,
 		"once stopped, the cluster will not regain quorum without %s", problem.NamesOrCount(awaited))
 	if j.stop.ComesBack() {
 		j.addHarm(nil, p.AsHarm(problem.Outage))
@@ -430,7 +430,7 @@ func (j *judge) judgeResources() {
 	j.Refusals = append(j.Refusals, forecast.Hangs...)
 
 	if forecast.Err != nil {
-		p := problem.New(problem.Error, problem.CodeResource, "", howToRepairForecast,
+		p := problem.New(problem.CodeResource, "", howToRepairForecast,
 			"cannot predict where resources will move: %v", forecast.Err)
 		j.addHarm([]string{risk.UnknownResources}, acceptedAs(problem.CodeNotKnown, "resources", p))
 	}
@@ -460,7 +460,7 @@ func (j *judge) judgeResources() {
 		case r.IsLocked:
 			j.addOutage(names, problem.CodeResource, "", r.Remedy, "%s will not be moved: %s", r.Resource, r.Reason)
 		default:
-			p := problem.New(problem.Error, problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
+			p := problem.New(problem.CodeResource, "", r.Remedy, "no other node can run %s: %s", r.Resource, r.Reason)
 			code := risk.Risk{Code: problem.CodeResource, IsFault: r.IsFault}.AcceptCode() // as whatif offers it
 			j.Outages = append(j.Outages, Outage{Problem: acceptedAs(code, r.Resource, p), Names: names, needsLostRole: r.NeedsLostRole})
 		}

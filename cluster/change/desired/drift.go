@@ -80,7 +80,9 @@ func Uncertainties(v *view.View) problem.Problems {
 		ps.Add(problem.CodeInactive, "", howto.Step("Start corosync", howto.Tool(append([]string{"start"}, stopped...)...)),
 			"corosync is not running on %s", strings.Join(stopped, ", "))
 	}
-	advice.DiagnoseUnloaded(&ps, v)
+	var unloaded problem.Findings
+	advice.DiagnoseUnloaded(&unloaded, v)
+	ps = append(ps, unloaded.Problems...)
 	for _, facts := range v.ReachedFacts() {
 		advice.CheckIdle(&ps, facts, facts.Node)
 	}

@@ -15,7 +15,7 @@ import (
 // A line joins only the machine that it is for. How that machine was reached does not get into the journal, since nobody else
 // can reach it like that.
 func TestCheckGuest(t *testing.T) {
-	listed := problem.Problems{{Severity: problem.Warning, Code: problem.CodeReinstalled, Node: "n3"}}
+	listed := problem.Problems{problem.Problem{Code: problem.CodeReinstalled, Node: "n3"}.AsNote(problem.Harmless("a test"))}
 	tests := []struct {
 		name, invited, guest string
 		notes                problem.Problems

@@ -61,7 +61,7 @@ func Check(v *view.View, all []Host) []Finding {
 	for _, p := range findBadUse(v, all) {
 		found = append(found, Finding{
 			ifupdown.Finding{
-				Code: ifupdown.Code(p.Code), Severity: ifupdown.Severity(p.Severity), Message: p.Message, Remedy: p.Remedy.String(),
+				Code: ifupdown.Code(p.Code), Severity: ifupdown.Severity(p.Severity()), Message: p.Message, Remedy: p.Remedy.String(),
 			}, p.Node, p.Remedy,
 		})
 	}
@@ -80,7 +80,7 @@ func (n *Host) checkFile(file *ifupdown.File) []ifupdown.Finding {
 // findBadUse finds what check finds without a measurement: bonds and other traffic under the links
 // of corosync, and MTUs that differ within a network.
 func findBadUse(v *view.View, all []Host) problem.Problems {
-	var ps problem.Problems
+	var ps problem.Findings
 	surveys := map[string]*netcheck.Survey{}
 	mtus := map[netip.Prefix]map[int][]string{}
 	for k := range all {
@@ -101,7 +101,7 @@ func findBadUse(v *view.View, all []Host) problem.Problems {
 	for _, network := range slices.SortedFunc(maps.Keys(mtus), netip.Prefix.Compare) {
 		netcheck.FindMTUs(&ps, problem.Error, "network "+network.String(), mtus[network])
 	}
-	return ps
+	return ps.Problems
 }
 
 // outerAddresses returns the addresses by which the node reaches other machines. A bridge without

@@ -129,7 +129,7 @@ func checkOfflineFlag(v *view.View, ps *problem.Problems, n *view.Node, leaving 
 // guests, which would then run twice, or if it is only slow and could be stopped cleanly.
 // A machine with another host key has been reinstalled.
 func warnOfRunningMachine(v *view.View, ps *problem.Problems, n *view.Node) {
-	p := problem.New(problem.Warning, problem.CodeOnline, n.Name, howto.Step("Power off the node"),
+	p := problem.New(problem.CodeOnline, n.Name, howto.Step("Power off the node"),
 		"the node is up, and corosync may still be running on it")
 	hasWorkload := v.IsPVE() || slices.ContainsFunc(v.ReachedFacts(), pacemaker.Runs)
 	isSlow := node.IsMachineUp(n.Err)
@@ -190,7 +190,7 @@ func checkReadyWithout(v *view.View, ps *problem.Problems, s DeleteSpec, leaving
 	for _, p := range found {
 		switch {
 		case p.Code == problem.CodeNotQuorate && len(parts) > 0 && s.mayRiskQuorum():
-			p = problem.New(problem.Warning, problem.CodeNotQuorate, "", p.Remedy,
+			p = problem.New(problem.CodeNotQuorate, "", p.Remedy,
 				"the cluster is not quorate, and the nodes that miss this change may have a quorum of their own").AsHarm(problem.SecondQuorum)
 		case p.Code == problem.CodePartition && areAllLeaving(parts[1:], leaving):
 			p.SetRemedy(howto.Join(

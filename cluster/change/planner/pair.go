@@ -29,7 +29,7 @@ func PlanMajority(ps *problem.Problems, v *view.View, p *node.Plan, stopping []*
 		return Majority{}
 	}
 
-	advice.FindSpareVotes(ps, pair, problem.Error)
+	*ps = append(*ps, advice.FindSpareVotes(pair)...)
 	isArmed := slices.ContainsFunc(v.ReachedFacts(), func(f *node.Facts) bool { return f.PVE != nil && f.PVE.Watchdog })
 	if isArmed {
 		ps.AddNote(problem.Harmless("the plan reloads nothing while a node has the spare vote"),

@@ -142,7 +142,7 @@ func TestAllLeavesTheDeadOut(t *testing.T) {
 			t.Errorf("%s --all: %v", verb, err)
 			continue
 		}
-		if !slices.ContainsFunc(p.Notes, func(n problem.Problem) bool { return n.Node == "n3" && n.Severity == problem.Warning }) {
+		if !slices.ContainsFunc(p.Notes, func(n problem.Problem) bool { return n.Node == "n3" && n.Severity() == problem.Warning }) {
 			t.Errorf("%s --all does not warn of n3: %v", verb, p.Notes)
 		}
 		if _, err := plan(planner.ServiceSpec{Nodes: []string{"n3"}}, w.View(t)); err == nil {

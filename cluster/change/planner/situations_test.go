@@ -83,7 +83,7 @@ func judgeAnswer(answers *tally.Tally, s clustertest.Situation, command string, 
 	}
 
 	for _, found := range problems {
-		kind := string(found.Severity)
+		kind := string(found.Severity())
 		if found.Harm != "" {
 			kind = "harm"
 		}

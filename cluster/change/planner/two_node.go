@@ -157,8 +157,8 @@ func (s NodeSetup) RiskOf(conf corosyncconf.Config) VoteRisk {
 	return NoVoteRisk
 }
 
-// Warning describes the risk as a finding. Its remedy is for a cluster that has the risk already. Plans use inPlaceOf.
-func (r VoteRisk) Warning() problem.Problem {
+// Problem describes the risk without a class. Its remedy is for a cluster that has the risk already. Plans use inPlaceOf.
+func (r VoteRisk) Problem() problem.Problem {
 	code := problem.CodeTwoNode
 	remedy := howto.Join(pacemaker.AddDevice, pacemaker.SetTieBreaker)
 	message := ""
@@ -189,7 +189,7 @@ func (r VoteRisk) Warning() problem.Problem {
 	case RiskHalvesReset:
 		message = "if the cluster splits into equal halves, neither half has quorum and diskless sbd resets all nodes"
 	}
-	return problem.New(problem.Warning, code, "", remedy, "%s", message)
+	return problem.New(code, "", remedy, "%s", message)
 }
 
 // resetLevel orders the risks by how many of the possible failures end in a reset. It is 0 if none does.
@@ -208,7 +208,7 @@ func (r VoteRisk) resetLevel() int {
 
 // inPlaceOf returns the problem of a plan that brings about the risk in a cluster whose present risk is another, or none.
 func (r VoteRisk) inPlaceOf(present VoteRisk) problem.Problem {
-	p := r.Warning()
+	p := r.Problem()
 	switch {
 	case r == RiskBothNeeded:
 		return p.AsNote(problem.Harmless("the admin has asked for two nodes, and nothing resets or runs twice when one of them fails"))
@@ -216,11 +216,11 @@ func (r VoteRisk) inPlaceOf(present VoteRisk) problem.Problem {
 		p.Message += "; the cluster already has this risk"
 		return p.AsNote(problem.Harmless("the risk is no greater than without the command"))
 	case r == RiskHAReset:
-		return problem.New(problem.Warning, problem.CodeTwoNode, "", p.Remedy, "%s", p.Message).AsHarm(problem.Reset)
+		return problem.New(problem.CodeTwoNode, "", p.Remedy, "%s", p.Message).AsHarm(problem.Reset)
 	case r.resetLevel() > 0:
-		return problem.New(problem.Warning, problem.CodeTwoNode, "", p.Remedy, "%s", p.Message).AsHarm(problem.Reset, risk.DisklessSBD)
+		return problem.New(problem.CodeTwoNode, "", p.Remedy, "%s", p.Message).AsHarm(problem.Reset, risk.DisklessSBD)
 	}
-	return problem.New(problem.Warning, problem.CodeSecondQuorum, "", p.Remedy, "%s", p.Message).AsHarm(problem.SecondQuorum, "two_node")
+	return problem.New(problem.CodeSecondQuorum, "", p.Remedy, "%s", p.Message).AsHarm(problem.SecondQuorum, "two_node")
 }
 
 // checkFoundingVotes reports what one failure does to a new cluster, or refuses it.
@@ -229,12 +229,12 @@ func (s CreateSpec) checkFoundingVotes(ps *problem.Problems, facts []*node.Facts
 	switch r := setup.RiskOf(conf); {
 	case r == NoVoteRisk && conf.Quorum.TwoNode && lacksTieBreaker(conf) && conf.CountVoters() == 2:
 		ps.AddNote(problem.Harmless("a new CIB has fencing enabled, so Pacemaker starts no resource until it can fence"),
-			problem.CodeTwoNode, "", RiskSplitBrain.Warning().Remedy, "two_node relies on fencing, and the new cluster has no fence devices yet")
+			problem.CodeTwoNode, "", RiskSplitBrain.Problem().Remedy, "two_node relies on fencing, and the new cluster has no fence devices yet")
 	case r == NoVoteRisk:
 	case r == RiskBothNeeded && s.TwoNode == "no" && !setup.pve: // apply asks for this if a quorum device follows
 	case r == RiskTwoNodeReset:
 		ps.Add(problem.CodeTwoNode, "", howto.Step("Omit --two-node yes so that the cluster uses auto_tie_breaker instead"),
-			"%s", r.Warning().Message)
+			"%s", r.Problem().Message)
 	default:
 		*ps = append(*ps, r.inPlaceOf(NoVoteRisk))
 	}
@@ -336,7 +336,7 @@ func (c newVotes) dropsOnlyAbsentVotes(before corosyncconf.Config) bool {
 func (c newVotes) problemOf(risk, present VoteRisk, setup NodeSetup, before corosyncconf.Config) problem.Problem {
 	p := risk.inPlaceOf(present)
 	refusal := func(remedy howto.Remedy) problem.Problem {
-		return problem.New(problem.Error, problem.CodeTwoNode, "", remedy, "%s", risk.Warning().Message)
+		return problem.New(problem.CodeTwoNode, "", remedy, "%s", risk.Problem().Message)
 	}
 	isRemoval := len(c.after.Nodes) < len(before.Nodes)
 	losesDevice := before.Quorum.Device != nil && c.after.Quorum.Device == nil
@@ -357,7 +357,7 @@ func (c newVotes) problemOf(risk, present VoteRisk, setup NodeSetup, before coro
 	case risk == RiskTwoNodeReset && survivor == nil:
 		return refusal(howto.Join(howto.Step("Leave two_node disabled"), p.Remedy))
 	case risk == RiskTwoNodeReset && hasSeenMember(survivor.Facts.Runtime, missing.ID):
-		return problem.New(problem.Error, problem.CodeTwoNode, "", howto.Join(
+		return problem.New(problem.CodeTwoNode, "", howto.Join(
 			howto.Step(fmt.Sprintf("Bring %s back online", missing.Label())),
 			howto.OrIf(fmt.Sprintf("If %s has failed permanently, restart sbd as follows (this stops all resources)", missing.Label())),
 			howto.Step("First stop the cluster services on "+survivor.Name, howto.On(survivor.Name, "systemctl stop pacemaker corosync")),
@@ -365,7 +365,7 @@ func (c newVotes) problemOf(risk, present VoteRisk, setup NodeSetup, before coro
 		), "%s needs two_node to be quorate on its own, but diskless sbd would then reset it immediately", survivor.Name)
 	case survivor == nil || setup.allowsTwoNode() || !c.after.Quorum.TwoNode:
 	case losesDevice: // nobody has asked for two_node, and it outlasts the absence of the other node
-		return problem.New(problem.Warning, problem.CodeSecondQuorum, "", WhileAlone(c.view, survivor, missing), "%s", risk.Warning().Message).
+		return problem.New(problem.CodeSecondQuorum, "", WhileAlone(c.view, survivor, missing), "%s", risk.Problem().Message).
 			AsHarm(problem.SecondQuorum, missing.Label())
 	default:
 		return p.With(WhileAlone(c.view, survivor, missing))

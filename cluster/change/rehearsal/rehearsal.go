@@ -182,7 +182,7 @@ func (c *Checker) WithUsableAdvice(ctx context.Context, err error) error {
 
 	refusals = slices.Clone(refusals)
 	for i, p := range refusals {
-		if p.Severity != problem.Error || p.Remedy == howto.None || len(c.answers) >= maxPlans {
+		if p.Severity() != problem.Error || p.Remedy == howto.None || len(c.answers) >= maxPlans {
 			continue
 		}
 

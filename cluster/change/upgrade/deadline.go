@@ -133,7 +133,7 @@ func WhyNodesTakeOver(err error) problem.Problems {
 	for _, p := range problem.ProblemsOf(err) {
 		switch p.SetRemedy(howto.None); {
 		case p.Harm != "":
-			p.Severity = problem.Warning
+			p = p.AsTaken()
 		case p.Code == problem.CodeFence:
 			p = p.AsHarm(problem.Reset, p.Node)
 		default:

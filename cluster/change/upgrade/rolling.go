@@ -106,7 +106,7 @@ func Upgrade(s Spec, v *view.View, chosen []*view.Node, surveys Surveys) (*node.
 
 // pendingReboot is the problem of a node that is skipped although it needs a reboot.
 func pendingReboot(s Spec, name string) problem.Problem {
-	p := problem.New(problem.Warning, problem.CodeLeftToDo, name, howto.Step("Reboot the node", howto.Tool("reboot", name)),
+	p := problem.New(problem.CodeLeftToDo, name, howto.Step("Reboot the node", howto.Tool("reboot", name)),
 		"no updates are available, but a reboot is required")
 	if s.Reboot == never {
 		return p.AsNote(problem.Harmless("the admin has asked for no reboot"))

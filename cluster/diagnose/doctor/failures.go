@@ -30,6 +30,8 @@ type Outlook struct {
 	spareNetwork netip.Prefix // for a second link, if one is known
 }
 
+var onlyForecast = problem.Harmless("it is about a failure that has not happened, and doctor changes nothing")
+
 // forecastLimit keeps a tool that hangs from holding back the other findings.
 const forecastLimit = 2 * time.Minute
 
@@ -38,7 +40,7 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 	var o Outlook
 	if slices.ContainsFunc(causes, RootCause.spoilsForecast) {
 		if v.IsQuorate() && pacemaker.Contact(v) != nil {
-			o.Uncertainties.Warn(problem.CodeNotKnown, "", howto.None,
+			o.Uncertainties.AddNote(onlyForecast, problem.CodeNotKnown, "", howto.None,
 				"fence device logins and failover cannot be checked until the other problems are fixed")
 		}
 		return o
@@ -49,7 +51,7 @@ func ForecastFailures(ctx context.Context, v *view.View, nodes map[string]node.N
 	options.SpareNetwork = o.spareNetwork
 	var err error
 	if o.Outcomes, err = whatif.Ask(ctx, v, nodes, options); err != nil {
-		o.Uncertainties.Warn(problem.CodeNotKnown, "", howto.Step("Try the failure analysis again", howto.Tool("whatif")),
+		o.Uncertainties.AddNote(onlyForecast, problem.CodeNotKnown, "", howto.Step("Try the failure analysis again", howto.Tool("whatif")),
 			"cannot determine which failures the cluster can tolerate: %s", problem.ProblemsOf(err)[0].Message)
 	}
 	o.addWeaknesses(whatif.Weaknesses(o.Outcomes, options.Accepted), causes)
@@ -112,8 +114,8 @@ func faultOf(w whatif.Weakness) RootCause {
 }
 
 func noteOf(w whatif.Weakness, message string) problem.Problem {
-	return problem.New(problem.Warning, cmp.Or(w.Code, problem.CodeNotSurvived), "", risk.OfferAccept(w.Remedy, w.Accept...),
-		"%s", message)
+	return problem.New(cmp.Or(w.Code, problem.CodeNotSurvived), "", risk.OfferAccept(w.Remedy, w.Accept...), "%s", message).
+		AsNote(onlyForecast)
 }
 
 func whereItShows(w whatif.Weakness) string { return " (whatif: " + text.ShortList(w.Failures) + ")" }

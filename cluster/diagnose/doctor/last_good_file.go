@@ -48,7 +48,7 @@ func PlanMend(v *view.View) (*node.Plan, error) {
 	for _, c := range good.Config().Nodes {
 		i := v.FindNode(c.Label())
 		if i < 0 || v.Nodes[i].Facts == nil {
-			ps.Warn(problem.CodeOwed, c.Label(),
+			ps.AddUndone(problem.CodeOwed, c.Label(),
 				howto.If("Once the node is reachable, update its file before you start corosync on it",
 					howto.Tool("conf", "sync")),
 				"the node is unreachable and will not receive the restored corosync.conf")

@@ -270,7 +270,7 @@ func (d *diagnosis) findVoteRisks() {
 		severity = problem.Error
 	case planner.RiskHalvesReset:
 	}
-	p := risk.Warning()
+	p := risk.Problem()
 	if survivor, missing := planner.LoneSurvivor(d.v, conf); survivor != nil && conf.Quorum.TwoNode {
 		p.SetRemedy(planner.WhileAlone(d.v, survivor, missing))
 	}

@@ -229,10 +229,10 @@ func WithoutAccepted(causes []RootCause, accepted *risk.Accepted) []RootCause {
 
 // findWatchdogTimeouts finds timeouts of sbd and of Proxmox VE's HA that are too short for corosync's token timeout.
 func (d *diagnosis) findWatchdogTimeouts() {
-	var found problem.Problems
-	pacemaker.CheckSBDTimeouts(&found, d.v, d.v.Conf)
+	var found problem.Findings
+	pacemaker.CheckSBDTimeouts(&found.Problems, d.v, d.v.Conf)
 	ha.DiagnoseToken(&found, d.v)
-	d.addRisks(nil, found)
+	d.addRisks(nil, found.Problems)
 }
 
 // findDrainedNodes finds the nodes that upgrade, reboot or stop --poweroff has left in Pacemaker's standby. --fix leaves

@@ -14,9 +14,9 @@ import (
 
 // findPacemakerFaults adds what the examination of Pacemaker has found.
 func (d *diagnosis) findPacemakerFaults() {
-	var found problem.Problems
+	var found problem.Findings
 	d.asked.pacemaker.Diagnose(&found, d.v)
-	for _, p := range found {
+	for _, p := range found.Problems {
 		c := d.asRoot(finding.Of(p))
 		if p.Code == problem.CodeCannotRun {
 			c.explaining(p.Code)

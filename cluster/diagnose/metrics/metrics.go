@@ -52,11 +52,11 @@ func (e *exposition) addOutcome(at time.Time, isUp bool, ps problem.Problems) {
 	e.metric("healthy", "Whether the cluster is healthy (the status command found no problems).").addBool(isUp && len(ps) == 0)
 	counts := map[[2]string]int{}
 	for _, p := range ps {
-		counts[[2]string{string(p.Code), string(p.Severity)}]++
+		counts[[2]string{string(p.Code), string(p.Severity())}]++
 	}
 	problems := e.metric("problems", "Number of problems found by the status command, by code and severity.")
 	for _, p := range ps {
-		code, severity := string(p.Code), string(p.Severity)
+		code, severity := string(p.Code), string(p.Severity())
 		problems.addCount(counts[[2]string{code, severity}], "code", code, "severity", severity)
 	}
 }

@@ -1,6 +1,7 @@
 package metrics_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ func twoOfThree() metrics.Reading {
 			},
 			Nodes:      []status.Node{member("n1", 1), member("n2", 2), {Name: "n3", ID: 3, Corosync: "unknown", Links: []status.Link{{}}}},
 			Partitions: [][]string{{"n1", "n2"}},
-			Problems:   problem.Problems{{Code: "link-down", Severity: "warning"}, {Code: "link-down", Severity: "warning"}},
+			Problems:   slices.Repeat(problem.Problems{problem.Problem{Code: "link-down"}.AsNote(problem.Harmless("a test"))}, 2),
 		},
 		Links: []status.LinkInfo{{Number: 1, Nodes: []status.LinkNode{
 			{Name: "n1", Peers: map[string]status.LinkPeer{

@@ -115,7 +115,7 @@ func TestAnonymizeReplacesANameOfDigits(t *testing.T) {
 func TestAnonymizeDoesNotConfuseNamesWithKeywordsOrPseudonyms(t *testing.T) {
 	r, _ := render(t, findingsOf("", "node-2", "connected", "error"), true)
 	peer := r.Links[0].Nodes[0].Peers["node-3"]
-	if r.Status.Nodes[0].Name != "node-1" || peer.State != "connected" || r.Status.Problems[0].Severity != "error" {
+	if r.Status.Nodes[0].Name != "node-1" || peer.State != "connected" || r.Status.Problems[0].Severity() != "error" {
 		t.Errorf("nodes %+v, links %+v, problems %v", r.Status.Nodes, r.Links[0], r.Status.Problems)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func findingsWithRemedy(remedy string) report.Findings {
 	f := findingsOf("", "alpha", "beta")
 	f.Causes = []doctor.Cause{{Remedy: remedy, Steps: howto.Parse(remedy)}}
-	f.Status.Problems = problem.Problems{problem.New(problem.Error, problem.CodeFailed, "beta", howto.Parse(remedy), "failed")}
+	f.Status.Problems = problem.Problems{problem.New(problem.CodeFailed, "beta", howto.Parse(remedy), "failed")}
 	incident := addIncident(f, time.Hour, events.Network, "beta")
 	incident.Remedy, incident.Steps = remedy, howto.Parse(remedy)
 	f.History.Gaps = []events.Gap{{Node: "alpha", From: now.Add(-time.Minute), To: now, Reason: "no journal",

@@ -77,11 +77,11 @@ func (c Config) Losses(n *view.Node, addresses ...netip.Addr) (losses []Loss) {
 	return losses
 }
 
-// Warn adds the Losses to ps as findings of a report. Plans use Refuse.
-func (c Config) Warn(ps *problem.Problems, n *view.Node, addresses ...netip.Addr) {
-	for _, l := range c.Losses(n, addresses...) {
-		ps.Warn(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
-	}
+// Describe returns the Losses as problems without a class.
+func (c Config) Describe(n *view.Node, addresses ...netip.Addr) problem.Problems {
+	return lists.Map(c.Losses(n, addresses...), func(l Loss) problem.Problem {
+		return problem.New(problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
+	})
 }
 
 // Refuse adds the certain Losses to ps as harms, and the others as notes.

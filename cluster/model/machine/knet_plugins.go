@@ -24,5 +24,5 @@ func MissingPlugin(n *view.Node, plugin knet.Plugin) problem.Problem {
 	if plugin.Compresses() {
 		message = "the knet plugin %s is not installed, so the node cannot receive compressed packets"
 	}
-	return problem.New(problem.Error, problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
+	return problem.New(problem.CodeKnetPlugin, n.Name, remedy, message, plugin)
 }

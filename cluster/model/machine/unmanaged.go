@@ -16,7 +16,7 @@ func Unmanaged(n *view.Node) problem.Problem {
 	if isNeededForQuorum(n) {
 		sentence = "Restart corosync under systemd during a maintenance window (the cluster will lose quorum for a few seconds)"
 	}
-	return problem.New(problem.Error, problem.CodeOutsideSystemd, n.Name, howto.Step(sentence, view.CommandOnNode(n, handOver)),
+	return problem.New(problem.CodeOutsideSystemd, n.Name, howto.Step(sentence, view.CommandOnNode(n, handOver)),
 		"corosync is running outside systemd; it was probably started manually")
 }
 

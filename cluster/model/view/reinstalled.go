@@ -30,7 +30,7 @@ func hasOpenOperation(f *node.Facts) bool {
 // NewMachine is the problem that such a machine is for what is done to the cluster.
 func (v *View) NewMachine(n *Node) problem.Problem {
 	remedy := howto.Step("Add the node again (it keeps its node id)", howto.Tool("add", n.Name))
-	return problem.New(problem.Error, problem.CodeReinstalled, n.Name, remedy,
+	return problem.New(problem.CodeReinstalled, n.Name, remedy,
 		"the cluster's corosync.conf and authkey are missing; the node may have been reinstalled")
 }
 

@@ -307,10 +307,10 @@ func TestMovesThroughEveryPairOfScenes(t *testing.T) {
 
 // Guests outside HA leave a node, while steps fail and the second look at the cluster has objections.
 func TestDrainsWithEveryFailureAndObjection(t *testing.T) {
-	refusal := problem.Problems{problem.New(problem.Error, problem.CodeGuests, "n1", howto.None, "no room")}
+	refusal := problem.Problems{problem.New(problem.CodeGuests, "n1", howto.None, "no room")}
 	objections := []error{
 		nil, refusal, node.WrapError("n2", node.ErrGone),
-		problem.Problems{problem.New(problem.Warning, problem.CodeGuests, "n1", howto.None, "little room")},
+		problem.Problems{problem.New(problem.CodeGuests, "n1", howto.None, "little room").AsNote(problem.Harmless("a test"))},
 		&risk.UnsafeReturnError{Guests: []string{"vm:101"}, Err: refusal},
 		&risk.NoSuccessorError{Until: "db can be promoted", Err: refusal},
 	}

@@ -43,7 +43,7 @@ func (v *pve) beforeDrain(ctx context.Context, nodes []string) error {
 		return poll.Unknown
 	})
 	if last == poll.Unknown {
-		return cmp.Or[error](ctx.Err(), problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "", howToSeeGuests(),
+		return cmp.Or[error](ctx.Err(), problem.Problems{problem.New(problem.CodeHAGuest, "", howToSeeGuests(),
 			"cannot tell which HA guests belong on %s: no quorate node reports the HA status", problem.AndList(nodes))})
 	}
 
@@ -98,7 +98,7 @@ func (v *pve) awaitMoves(ctx context.Context, i int) error {
 	}
 	remedy := howto.Join(howToSeeGuests(),
 		howto.Step("To see why a guest failed to start, check the log on the other nodes", howto.Manual("journalctl -u pve-ha-lrm")))
-	return problem.Problems{problem.New(problem.Error, problem.CodeHAGuest, "", remedy, "%s", message)}
+	return problem.Problems{problem.New(problem.CodeHAGuest, "", remedy, "%s", message)}
 }
 
 func howToSeeGuests() howto.Remedy {

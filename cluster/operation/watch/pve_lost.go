@@ -37,6 +37,6 @@ func (v *pve) checkSilent(ctx context.Context, lost op.LostNode) error {
 	if !remote.HasAnswered(v.Dial(ctx, node.PlanNode{Name: lost.Name, Addresses: lost.Logins})) {
 		return nil
 	}
-	return problem.Problems{problem.New(problem.Error, problem.CodeOnline, lost.Name,
+	return problem.Problems{problem.New(problem.CodeOnline, lost.Name,
 		howto.Step("Power off the node, and run the command again"), "the node is responding, so its guests may be running")}
 }

@@ -51,7 +51,7 @@ func (w Witness) Refusal(change string) problem.Problem {
 	remedy := howto.Join(
 		howto.Step("Reconnect the nodes first. To find out why they have lost contact, run", howto.Tool("check")),
 		howto.OrIf("If that is impossible, power off "+problem.NamesOrCount(rivals)+", and run this command again"))
-	return problem.New(problem.Error, problem.CodeSecondQuorum, "", remedy,
+	return problem.New(problem.CodeSecondQuorum, "", remedy,
 		"%s could cause a split brain: %s and %s would each have quorum", change, text.PlusList(w.Others), text.PlusList(w.Nodes))
 }
 
@@ -62,7 +62,7 @@ func LoneStartWarning(starts []LoneStart, remedy howto.Remedy) problem.Problem {
 		names = append(names, s.Node)
 	}
 	names = lists.SortedSet(names)
-	return problem.New(problem.Error, problem.CodeSecondQuorum, "", remedy,
+	return problem.New(problem.CodeSecondQuorum, "", remedy,
 		"when corosync starts on %s, it has quorum before it has joined another node, "+
 			"which causes a split brain if the cluster network is down", problem.AndList(names)).AsHarm(problem.SecondQuorum, names...)
 }
@@ -85,7 +85,7 @@ func (ws Witnesses) LoneStarts() []LoneStart {
 
 // Refusal returns the error for a node that is known to be cut off from its rival.
 func (s LoneStart) Refusal() problem.Problem {
-	return problem.New(problem.Error, problem.CodeSecondQuorum, s.Node,
+	return problem.New(problem.CodeSecondQuorum, s.Node,
 		howto.Step("Repair the cluster network first. To test it, run", howto.Tool("check")),
 		"starting corosync would cause a split brain: the node has quorum by itself, and %s cannot reach it on any link", s.Rival)
 }

@@ -99,12 +99,12 @@ func TestProblemsHaveTheCodeOfASecondQuorum(t *testing.T) {
 	for name, c := range map[string]struct{ got, want problem.Problem }{
 		"a refusal": {
 			quorumcheck.Witness{Nodes: []string{"n2"}, Others: []string{"n1"}}.Refusal("reloading corosync"),
-			problem.Problem{Severity: problem.Error},
+			problem.Problem{},
 		},
-		"a lone start":          {quorumcheck.LoneStartWarning([]quorumcheck.LoneStart{lone}, howto.Step("Wait")), problem.Problem{Severity: problem.Warning}},
-		"a lone start, cut off": {lone.Refusal(), problem.Problem{Severity: problem.Error, Node: "n2"}},
+		"a lone start":          {quorumcheck.LoneStartWarning([]quorumcheck.LoneStart{lone}, howto.Step("Wait")), problem.Problem{}.AsHarm(problem.SecondQuorum)},
+		"a lone start, cut off": {lone.Refusal(), problem.Problem{Node: "n2"}},
 	} {
-		if c.got.Code != problem.CodeSecondQuorum || c.got.Severity != c.want.Severity || c.got.Node != c.want.Node {
+		if c.got.Code != problem.CodeSecondQuorum || c.got.Severity() != c.want.Severity() || c.got.Node != c.want.Node {
 			t.Errorf("%s: got %+v", name, c.got)
 		}
 	}

@@ -256,7 +256,7 @@ func TestPlacementGroupsThatOnlyMoveDoNotHoldUpARun(t *testing.T) {
 
 func TestRemovalNamesTheSteps(t *testing.T) {
 	var ps problem.Problems
-	ceph.CheckRemoval(&ps, "n2", host("osd.2", "osd.5", "mon.n2"), false)
+	ceph.CheckRemoval(&ps, "n2", host("osd.2", "osd.5", "mon.n2"))
 	for _, step := range []string{"ceph osd out osd.2 osd.5", "pveceph osd destroy", "pveceph mon destroy n2"} {
 		if ps[0].Harm != "ceph:n2" || !strings.Contains(ps[0].Remedy.String(), step) {
 			t.Errorf("want %q: %+v", step, ps)

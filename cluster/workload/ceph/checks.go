@@ -93,7 +93,7 @@ func WarnOfPowerOff(ps *problem.Problems, name string, h Host) {
 }
 
 // CheckRemoval adds the harm of removing a node of Proxmox VE that has daemons. Their ceph.conf is in /etc/pve.
-func CheckRemoval(ps *problem.Problems, name string, h Host, _ bool) {
+func CheckRemoval(ps *problem.Problems, name string, h Host) {
 	if !h.HasDaemons() {
 		return
 	}

@@ -51,7 +51,7 @@ func FindHeldOSDs(v *view.View) problem.Problems {
 	const held = "Ceph's noout flag is still set after a power-off, so Ceph will not replace a failed OSD"
 	checkHealth := howto.Step("The flag is cleared automatically when all OSDs are back. On "+holder.Node+", check the health of Ceph",
 		howto.On(holder.Node, "ceph health detail"))
-	var ps problem.Problems
+	var ps problem.Findings
 	switch {
 	case len(down) > 0:
 		remedy := howto.Join(checkHealth, howto.OrIf("If the disks are lost, mark the OSDs out from a Ceph admin node",
@@ -62,5 +62,5 @@ func FindHeldOSDs(v *view.View) problem.Problems {
 	default:
 		ps.Warn(problem.CodeCephNoout, "", checkHealth, held)
 	}
-	return ps
+	return ps.Problems
 }

@@ -179,6 +179,6 @@ func (x *examiner) checkNewNodes(ctx context.Context, arriving []*view.Node, cha
 
 // WatchedDoubt returns the note for a risk with ShowsAtStart, in a plan whose moves the executor watches.
 func WatchedDoubt(r risk.Risk) problem.Problem {
-	return problem.New(problem.Warning, r.Code, "", r.Remedy, "%s; if the start fails, clusterctl will bring the resource back", r.Message).
+	return problem.New(r.Code, "", r.Remedy, "%s; if the start fails, clusterctl will bring the resource back", r.Message).
 		AsNote(problem.Harmless("the executor watches the move, and takes it back if the resource does not start"))
 }

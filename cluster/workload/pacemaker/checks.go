@@ -108,7 +108,7 @@ func CheckStop(ps *problem.Problems, n *view.Node, stop risk.Stop) {
 		return
 	}
 
-	left := problem.New(problem.Warning, problem.CodeUnmanaged, n.Name, remedy,
+	left := problem.New(problem.CodeUnmanaged, n.Name, remedy,
 		"%s; Pacemaker will not stop or move %s", why, resourceList(unmanaged))
 
 	switch {

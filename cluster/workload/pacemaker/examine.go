@@ -132,7 +132,7 @@ func parseStandbyAtStart(lines string) string {
 }
 
 // Diagnose finds what doctor reports beyond the problems of status.
-func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
+func (e Examination) Diagnose(ps *problem.Findings, v *view.View) {
 	on := Contact(v)
 	if on == nil || !HasJoined(on) || on.Facts.Holder != nil { // an operation may be restarting or updating nodes
 		return
@@ -151,7 +151,7 @@ func (e Examination) Diagnose(ps *problem.Problems, v *view.View) {
 	diagnoseFeatureSets(ps, v, on)
 }
 
-func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.Node) {
+func (e Examination) reportStandby(ps *problem.Findings, v *view.View, on *view.Node) {
 	message, remedy := "all nodes are in standby, so no resources can run", howToEndStandby(v, on)
 	if names := slices.Sorted(maps.Keys(e.standbyBy)); len(names) > 0 {
 		message = fmt.Sprintf("all nodes are in standby, so no resources can run; "+
@@ -162,7 +162,7 @@ func (e Examination) reportStandby(ps *problem.Problems, v *view.View, on *view.
 	ps.Add(problem.CodeCannotRun, "", remedy, "%s", message)
 }
 
-func (e Examination) diagnoseMoves(ps *problem.Problems, on *view.Node) {
+func (e Examination) diagnoseMoves(ps *problem.Findings, on *view.Node) {
 	if e.constraintsErr != nil {
 		ps.Warn(problem.CodeNoAnswer, on.Name,
 			howto.Step("To investigate, run the query manually", view.CommandOnNode(on, "cibadmin --query --scope constraints")),

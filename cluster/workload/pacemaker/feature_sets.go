@@ -68,7 +68,7 @@ func CheckFeatureSet(ps *problem.Problems, members *view.View, f *node.Facts) {
 			"cannot tell whether Pacemaker can join the cluster: pacemakerd --features did not report a feature set (the cluster uses %s)",
 			theirs)
 	case compareSets(own, theirs) < 0:
-		p := problem.New(problem.Error, problem.CodeVersion, f.Node, howto.Step("Install the same Pacemaker version as on the existing members"),
+		p := problem.New(problem.CodeVersion, f.Node, howto.Step("Install the same Pacemaker version as on the existing members"),
 			"Pacemaker is too old to join the cluster: this node has feature set %s, but the cluster uses %s", own, theirs)
 		if !members.IsQuorate() {
 			p = p.AsUndone()
@@ -91,7 +91,7 @@ func parseFeatureSet(text string) (set featureSet) {
 func (s featureSet) compare(other featureSet) int { return slices.Compare(s[:], other[:]) }
 
 // diagnoseFeatureSets finds nodes whose Pacemaker is older than that of others.
-func diagnoseFeatureSets(ps *problem.Problems, v *view.View, on *view.Node) {
+func diagnoseFeatureSets(ps *problem.Findings, v *view.View, on *view.Node) {
 	sets := map[featureSet][]string{}
 	for _, n := range v.Nodes {
 		if n.Conf == nil {

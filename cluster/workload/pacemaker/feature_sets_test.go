@@ -32,7 +32,7 @@ func TestAJoiningPacemakerNeedsAKnownFeatureSet(t *testing.T) {
 		pacemaker.CheckFeatureSet(&problems, members, joining)
 		got := ""
 		for _, p := range problems {
-			got += string(p.Severity) + " " + string(p.Code)
+			got += string(p.Severity()) + " " + string(p.Code)
 		}
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

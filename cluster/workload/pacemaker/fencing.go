@@ -51,7 +51,7 @@ func (x *examiner) findUnfenceable(ctx context.Context, v *view.View) []risk.Ris
 
 // FenceRaceWarning is for a plan that leaves two nodes with two_node and fencing.
 func FenceRaceWarning() problem.Problem {
-	return problem.New(problem.Warning, problem.CodeTwoNode, "",
+	return problem.New(problem.CodeTwoNode, "",
 		howto.Join(AddDevice, howto.Or("Alternatively, give one node a head start by setting priority-fencing-delay or pcmk_delay_base")),
 		"with two_node, the nodes may fence each other if they lose contact (fence race)").
 		AsNote(problem.Harmless("it takes a later failure of all links, in which Pacemaker has to fence one of the two in any case"))

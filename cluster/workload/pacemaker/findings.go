@@ -17,7 +17,7 @@ import (
 // Diagnose finds a pacemaker that has failed, has not joined, cannot fence or knows a former node,
 // and resources that are not running. While all of them run, standby,
 // maintenance mode and disabled fencing are the admin's choice.
-func Diagnose(ps *problem.Problems, v *view.View) {
+func Diagnose(ps *problem.Findings, v *view.View) {
 	isUsed, isOutage := len(runningMembers(v)) > 0, IsAnsweringNowhere(v)
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Conf != nil && view.IsActive(n) && !v.IsNewMachine(n) {
@@ -35,14 +35,14 @@ func Diagnose(ps *problem.Problems, v *view.View) {
 
 // diagnoseDaemon examines pacemaker on a node that runs corosync. isUsed is set if it runs on some member, or has
 // resources. isOutage is set if it answers on no node.
-func diagnoseDaemon(ps *problem.Problems, v *view.View, n *view.Node, isUsed, isOutage bool) {
+func diagnoseDaemon(ps *problem.Findings, v *view.View, n *view.Node, isUsed, isOutage bool) {
 	f, start := n.Facts, howto.Tool("start", n.Name)
 	if isOutage { // a Pacemaker that starts alone fences the others
 		start = howto.Tool(append([]string{"start"}, view.NamesOf(v.NodesIn(view.Member))...)...)
 	}
 	log := view.CommandOnNode(n, "journalctl -u pacemaker -n 50")
 	down := func(remedy howto.Remedy, message string) {
-		ps.Report(!isOutage, problem.New(problem.Error, problem.CodePacemaker, n.Name, remedy, "%s", message))
+		ps.Report(problem.WarningIf(!isOutage), problem.New(problem.CodePacemaker, n.Name, remedy, "%s", message))
 	}
 	switch unit := f.Units["pacemaker"]; {
 	case unit.Active == "failed":
@@ -72,7 +72,7 @@ func diagnoseDaemon(ps *problem.Problems, v *view.View, n *view.Node, isUsed, is
 
 // diagnoseFormerNodes finds nodes that were removed from corosync.conf but not from the CIB. A new DC fences them,
 // and starts no resource before that has succeeded.
-func diagnoseFormerNodes(ps *problem.Problems, v *view.View, on *view.Node) {
+func diagnoseFormerNodes(ps *problem.Findings, v *view.View, on *view.Node) {
 	if !on.Facts.Pacemaker.Fencing || on.Facts.Holder != nil { // an operation may be removing them
 		return
 	}
@@ -93,7 +93,7 @@ func howToForget(on *view.Node, former crm.Node) howto.Remedy {
 		howto.Step("Repeat the command until crm_node -l no longer lists the node"))
 }
 
-func diagnoseFencing(ps *problem.Problems, on *view.Node) {
+func diagnoseFencing(ps *problem.Findings, on *view.Node) {
 	s := on.Facts.Pacemaker
 	if !s.Fencing {
 		return
@@ -141,7 +141,7 @@ func isDown(s *crm.State, r crm.Resource) bool {
 	return r.Failed || hasFailed && !r.Disabled && !slices.ContainsFunc(s.Resources, runs)
 }
 
-func diagnoseResources(ps *problem.Problems, on *view.Node) {
+func diagnoseResources(ps *problem.Findings, on *view.Node) {
 	s := on.Facts.Pacemaker
 	for _, id := range s.IDsWhere(func(r crm.Resource) bool { return isDown(s, r) }) {
 		i := slices.IndexFunc(s.Failures, func(f crm.Failure) bool { return f.Resource == id })

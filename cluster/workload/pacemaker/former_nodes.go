@@ -47,7 +47,7 @@ func WarnOfReferences(ctx context.Context, ps *problem.Problems, v *view.View, n
 }
 
 // diagnoseFormerNames finds constraints and fencing levels for nodes that Pacemaker does not have. They have no effect.
-func (e Examination) diagnoseFormerNames(ps *problem.Problems, v *view.View, on *view.Node) {
+func (e Examination) diagnoseFormerNames(ps *problem.Findings, v *view.View, on *view.Node) {
 	former := slices.DeleteFunc(crm.NodesNamedIn(e.placement), func(name string) bool {
 		isNode := slices.ContainsFunc(on.Facts.Pacemaker.Nodes, func(n crm.Node) bool { return strings.EqualFold(n.Name, name) })
 		return isNode || v.FindParked(name) != nil

@@ -13,7 +13,7 @@ import (
 )
 
 // diagnoseNoNode finds resources that should run, but for which every node that is online is in standby or banned.
-func diagnoseNoNode(ps *problem.Problems, on *view.Node) {
+func diagnoseNoNode(ps *problem.Findings, on *view.Node) {
 	s := on.Facts.Pacemaker
 	var ids, reasons []string
 	for _, r := range s.Resources {

@@ -258,10 +258,10 @@ func TestWhatIsWrongWithPacemaker(t *testing.T) {
 		{"a remote node that is offline", knows("4", "remote"), ""},
 	}
 	for _, tt := range tests {
-		var ps problem.Problems
+		var ps problem.Findings
 		pacemaker.Diagnose(&ps, withResources(t, tt.edit))
 		var got problem.Code
-		for _, p := range ps {
+		for _, p := range ps.Problems {
 			got += p.Code
 		}
 		if got != tt.want {

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/cluster/model/view"
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/workload/pve/ha"
 )
 
 // This file is about nodes that may be unable to finish a clean stop, which needs a DC and a stable membership.
@@ -36,7 +37,7 @@ func StopMayHang(n *view.Node) bool {
 // The node checks corosync's own watchdog before the kill.
 func CanBeKilled(v *view.View, n *view.Node) bool {
 	f := n.Facts
-	hasWatchdog := f.Units["sbd"].Running() || f.PVE != nil && f.PVE.Watchdog
+	hasWatchdog := f.Units["sbd"].Running() || ha.CanWatchdogReset(f, n.Name)
 	isIdle := !MayRunResources(n) && !MayHaveUnlistedServices(v, n)
 	return len(f.Unread()) == 0 && !hasWatchdog && !f.DLM && !f.Units["dlm"].Running() && isIdle
 }

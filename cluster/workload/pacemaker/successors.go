@@ -163,7 +163,7 @@ func findLostRoles(ctx context.Context, v *view.View, members []*view.Node, node
 	return lost
 }
 
-func (e Examination) diagnoseSuccessors(ps *problem.Problems) {
+func (e Examination) diagnoseSuccessors(ps *problem.Findings) {
 	for _, s := range e.lostRoles {
 		ps.Warn(problem.CodeNoSuccessor, "", s.Remedy,
 			"%s is promoted on %s, and no other node could take over: %s", s.Resource, problem.AndList(s.From), s.Reason)

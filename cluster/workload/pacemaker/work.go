@@ -47,7 +47,7 @@ func isPromotableOnlyInStandby(s *crm.State, r crm.Resource) bool {
 }
 
 // diagnosePromotions finds promotable clones without a promoted instance, once Pacemaker has nothing left to do.
-func diagnosePromotions(ps *problem.Problems, v *view.View, on *view.Node) {
+func diagnosePromotions(ps *problem.Findings, v *view.View, on *view.Node) {
 	if ids := FindUnpromoted(on.Facts.Pacemaker); len(ids) > 0 && on.Facts.Holder == nil && v.IsQuorate() && isAtRest(on) {
 		remedy := howto.Join(howto.Step("Check the promotion scores, and the state of replication", view.CommandOnNode(on, "crm_mon -1 -A")),
 			howToShowScores(on))
@@ -57,7 +57,7 @@ func diagnosePromotions(ps *problem.Problems, v *view.View, on *view.Node) {
 
 // diagnoseWork finds resources that should be running, but are not, and gives the setting that keeps them down.
 // A failure of the resource, or of a node, has a finding of its own.
-func diagnoseWork(ps *problem.Problems, v *view.View, on *view.Node) {
+func diagnoseWork(ps *problem.Findings, v *view.View, on *view.Node) {
 	s := on.Facts.Pacemaker
 	ids := lists.Without(FindStopped(s), s.IDsWhere(func(r crm.Resource) bool { return isDown(s, r) }))
 	if len(ids) == 0 || on.Facts.Holder != nil { // an operation may have drained the nodes

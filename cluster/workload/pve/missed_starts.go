@@ -38,7 +38,7 @@ func withoutHAGuests(n *view.Node, ids []string) []string {
 }
 
 // DiagnoseMissedStarts reports the guests of GuestsThatMissedTheirStart. Without quorum no guest starts, so they are left out then.
-func DiagnoseMissedStarts(ps *problem.Problems, v *view.View) {
+func DiagnoseMissedStarts(ps *problem.Findings, v *view.View) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Facts == nil || n.Facts.PVE == nil || !n.Facts.PVE.Writable || n.Facts.Holder != nil || MayShowOtherGuests(v, n) {

@@ -134,7 +134,7 @@ func TestPVEKeysThatAreLostByJoiningAreTold(t *testing.T) {
 			}
 			var told []string
 			for _, n := range p.Notes {
-				if n.Code == problem.CodeLogin && n.Node == "n3" && n.Severity == problem.Warning {
+				if n.Code == problem.CodeLogin && n.Node == "n3" && n.Severity() == problem.Warning {
 					told = append(told, n.Message)
 				}
 			}

@@ -212,7 +212,7 @@ func FindFormerNames(v *view.View) problem.Problems {
 			places[name] = append(places[name], "nodes/"+name)
 		}
 	}
-	var ps problem.Problems
+	var ps problem.Findings
 	for _, name := range slices.Sorted(maps.Keys(places)) {
 		if isNameInUse(v, name) {
 			continue
@@ -225,7 +225,7 @@ func FindFormerNames(v *view.View) problem.Problems {
 		ps.Warn(problem.CodeLeftover, "", remedy,
 			"%s is not a cluster node, but /etc/pve still refers to it in %s", name, problem.AndList(places[name]))
 	}
-	return ps
+	return ps.Problems
 }
 
 // isNameInUse reports whether a name belongs to a node of the cluster, including the parked ones.

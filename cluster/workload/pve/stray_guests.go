@@ -75,7 +75,7 @@ func FindStrayGuests(v *view.View) problem.Problems {
 	if l == nil || l.pve == nil {
 		return nil
 	}
-	var ps problem.Problems
+	var ps problem.Findings
 	for _, name := range slices.Sorted(maps.Keys(l.pve.Homes)) {
 		if isNameInUse(v, name) || nodeOnceCalled(v, l.pve, name) != "" { // FindFormerNames reports the second case
 			continue
@@ -95,7 +95,7 @@ func FindStrayGuests(v *view.View) problem.Problems {
 				pveconf.GuestNumber(file), name, text.OrNothing("; ", inHA))
 		}
 	}
-	return ps
+	return ps.Problems
 }
 
 // isStranded reports whether a guest stays on a node that answers, and so could be moved before the node leaves.

@@ -16,7 +16,7 @@ import (
 func found(f *netcheck.Result) []string {
 	all := []string{}
 	for _, p := range f.Findings {
-		if p.Code == problem.CodeLatency && p.Severity == problem.Warning {
+		if p.Code == problem.CodeLatency && p.Severity() == problem.Warning {
 			continue
 		}
 		all = append(all, fmt.Sprintf("%s %s %s", p.Severity, p.Code, p.Node))

@@ -68,7 +68,7 @@ func TestNodeRollbacksUnderASecondFault(t *testing.T) {
 			s.T.Logf("%s, second fault on %s: %t\n%v", kind.change, victim, hasSecondFault, r)
 
 			if r.Code == cli.ExitPartial {
-				if line := firstCommandOf(r.Err[strings.LastIndex(r.Err, "clusterctl: "):]); line != "" && s.RunLine(line).Text != "" {
+				if line := firstCommandOf(r.Err); line != "" && s.RunLine(line).Text != "" {
 					s.T.Errorf("the first command fails: %s", line)
 				}
 			}

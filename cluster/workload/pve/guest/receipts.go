@@ -43,7 +43,7 @@ func RecoveredFrom(v *view.View, name string) []string {
 }
 
 // DiagnoseRecovered finds the members that are back after their guests were recovered elsewhere, and still wait for undrain.
-func DiagnoseRecovered(ps *problem.Problems, v *view.View) {
+func DiagnoseRecovered(ps *problem.Findings, v *view.View) {
 	for _, n := range v.NodesIn(view.Member) {
 		if ids := RecoveredFrom(v, n.Name); len(ids) > 0 && n.IsRead() && n.Facts.Holder == nil {
 			ps.Warn(problem.CodeDrained, n.Name,

@@ -99,9 +99,9 @@ func (r *recovery) addUnknowns() {
 	if r.HA.Err != nil {
 		r.AddUnknown(howto.Say(ha.SeeStatus), "cannot determine the HA status: %v", r.HA.Err)
 	}
-	var ps problem.Problems
-	ha.DiagnoseToken(&ps, r.v)
-	for _, p := range ps {
+	var found problem.Findings
+	ha.DiagnoseToken(&found, r.v)
+	for _, p := range found.Problems {
 		r.AddUnknown(p.Remedy, "%s", p.Message)
 	}
 }

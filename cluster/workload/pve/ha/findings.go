@@ -16,7 +16,7 @@ import (
 )
 
 // Resets warns that HA's watchdog is about to reset a node that is without quorum.
-func Resets(ps *problem.Problems, f *node.Facts, name string) {
+func Resets(ps *problem.Findings, f *node.Facts, name string) {
 	runs := func(unit string) bool { return f.Units[unit].Running() || f.Units[unit].Stopping() }
 	if p := f.PVE; p == nil || !p.Watchdog || f.SeenState().Quorate || !runs(LrmUnit) && !runs(CrmUnit) {
 		return
@@ -40,7 +40,7 @@ func IsOff(v *view.View, f *node.Facts) bool {
 
 // Diagnose finds what keeps HA from watching over its guests. It leaves out what an operation
 // of clusterctl does to HA while it runs.
-func Diagnose(ps *problem.Problems, v *view.View, ha State) {
+func Diagnose(ps *problem.Findings, v *view.View, ha State) {
 	on := Contact(v)
 	if on == nil {
 		return
@@ -90,7 +90,7 @@ func Contact(v *view.View) *view.Node {
 }
 
 // diagnoseLRM finds a pve-ha-lrm that does not exit, or that is disabled on all nodes although HA has guests.
-func diagnoseLRM(ps *problem.Problems, v *view.View, n *view.Node, ha State) {
+func diagnoseLRM(ps *problem.Findings, v *view.View, n *view.Node, ha State) {
 	switch lrm := n.Facts.Units[LrmUnit]; {
 	case lrm.Stopping():
 		message, remedy := describeStuckLRM(n, ha)
@@ -141,7 +141,7 @@ func howToAdopt(g Guest, on *view.Node) howto.Remedy {
 // FindPauses returns where an admin has paused HA: nodes in maintenance mode, and guests that stay frozen.
 // status shows both, but does not count them as problems.
 func FindPauses(v *view.View) problem.Problems {
-	var ps problem.Problems
+	var ps problem.Findings
 	ha, on := Read(v), Contact(v)
 	if on == nil || on.Facts.Holder != nil {
 		return nil
@@ -162,7 +162,7 @@ func FindPauses(v *view.View) problem.Problems {
 				"HA has frozen %s; failover is not possible until HA is running on this node again", problem.AndList(GuestIDs(frozen)))
 		}
 	}
-	return ps
+	return ps.Problems
 }
 
 // DescribeDrain says how far the guests of a node in maintenance mode have moved away.

@@ -50,7 +50,7 @@ func CheckFirstToken(ps *problem.Problems, conf *corosyncconf.File, facts []*nod
 }
 
 // DiagnoseToken finds a cluster in which the loss of one node could make HA reset the others.
-func DiagnoseToken(ps *problem.Problems, v *view.View) {
+func DiagnoseToken(ps *problem.Findings, v *view.View) {
 	if t := view.TimeoutsOf(v.Conf, v.Release()); outlastsWatchdog(t) && slices.ContainsFunc(v.ReachedFacts(), IsInUse) {
 		ps.Warn(problem.CodeHATimeout, "", howto.Step("Shorten the timeouts", shorten(t).asCommands()...),
 			"corosync's token and consensus timeouts add up to %s; if one node fails, the watchdogs may reset all other nodes",

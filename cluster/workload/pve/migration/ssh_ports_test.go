@@ -69,7 +69,7 @@ func TestAJoinWarnsOfTheWrongSSHPort(t *testing.T) {
 
 			var got []string
 			for _, p := range ps {
-				if p.Code == problem.CodeLogin && p.Severity == problem.Warning {
+				if p.Code == problem.CodeLogin && p.Severity() == problem.Warning {
 					got = append(got, p.Node+" "+strings.Join(p.Remedy.Lines(), ""))
 				}
 			}
