@@ -21,7 +21,7 @@ func confCmd(sh *shared) *cobra.Command {
 		Use:   "conf",
 		Short: "Show and change corosync.conf",
 		Long: `Show and change the cluster's corosync.conf. A change that fails is rolled back.
-Offline nodes are locked out with a new authkey until they get the change.
+A node that is offline misses the change; clusterctl start updates it later.
 
 With --file, the commands check, diff, edit, get, set, show and unset work on a
 local file instead, and require neither a cluster nor root. Use --file - to read

@@ -154,10 +154,10 @@ func confSyncCmd(sh *shared) *cobra.Command {
 		Long: `Copy the corosync.conf that the cluster is running, and its authkey, to all
 reachable nodes. Use this command for a node that was offline during a change,
 or after the file was edited on only one node. Replaced files are kept as .bak.
-A locked-out node on which corosync is running is restarted, so that it rejoins.
+An outdated node on which corosync is running is restarted, so that it rejoins.
 
-If no node is quorate, or only one node has the correct file, use --from to copy
-the file from that node to all others.
+Without quorum, the newest file is used. If that is unclear, or to keep an edit,
+use --from to copy the file from one node to all others.
 
 config_version is incremented if the members have to reload the file. In a
 stopped cluster, it is incremented if necessary to prevent reachable nodes from

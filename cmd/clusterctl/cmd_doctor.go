@@ -56,8 +56,8 @@ With --fix, the safe fixes are applied one at a time, and you are asked to
 confirm each one (use --yes in scripts). If a fix fails, earlier fixes are kept.
 --fix can:
   - start or restart nodes, and enable corosync at boot
-  - unmask, start or resume the services that a boot leaves running, such as
-    corosync, Pacemaker or pvestatd
+  - start or resume the services that a boot leaves running, such as corosync,
+    Pacemaker or pvestatd; unmasking one needs --accept
   - start pmxcfs on a member, with a new copy of /etc/pve if its own is damaged
   - add reinstalled nodes back to the cluster
   - copy the cluster's corosync.conf and authkey to a node, and first stop that

@@ -26,7 +26,9 @@ regain quorum while the others have failed or are powered off.
 
 WARNING: make sure that the missing nodes are powered off. If they are running,
 this causes a split brain, which can destroy shared data. The command is refused
-if another partition is known to have quorum, even with --yes.
+if another partition is known to have quorum, even with --yes. Missing nodes
+that can be reached, and that could form a quorum of their own, are stopped
+until clusterctl start brings them back.
 
 VOTES is the number of remaining votes. The setting lasts until corosync reloads
 or restarts. To make it permanent, remove the failed nodes with:

@@ -93,9 +93,9 @@ func keyRotateCmd(sh *shared) *cobra.Command {
 cluster. The old key is no longer accepted afterwards. Each node keeps a copy of
 it as ` + node.KeyPath + `.bak.
 
-The cluster must be running corosync 3.1 with the knet transport. All nodes must
-be reachable, including those on which corosync is stopped, because a node
-without the new key cannot rejoin.`,
+The cluster must be running corosync 3.1 with the knet transport. A node that is
+offline is locked out until clusterctl start gives it the new key. That needs
+consent, because a quorum that somebody forces on such a node never ends.`,
 		Example: `  # check whether the key can be rotated now
   clusterctl key rotate --dry-run
   # rotate the key

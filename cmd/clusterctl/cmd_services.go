@@ -43,9 +43,9 @@ func startCmd(sh *shared) *cobra.Command {
 		Short: "Start corosync on cluster nodes",
 		Long: `Start corosync, and Pacemaker if the cluster uses it, and wait until the nodes
 have joined. If neither NODE nor --all is given, the command applies to this
-machine. A node that was locked out because it missed a change first receives
-the current corosync.conf and authkey. Any other node whose corosync.conf
-differs from the cluster's is not started.
+machine. A node that has missed a change first receives the current
+corosync.conf and authkey, with or without quorum. Any other node whose
+corosync.conf differs from the cluster's is not started.
 
 Use --all to start the whole cluster, for example after a power outage. If a
 node fails to start, the other nodes are still started and keep running, and the

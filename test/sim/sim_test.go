@@ -178,7 +178,7 @@ func TestDefectsAreNoticed(t *testing.T) {
 		sim.NoTest:   "conf-set-picky 1 undo",
 		sim.NoKeep:   "add-2-3 1 undo, edit n1 14.0 50s",
 		sim.NoReturn: "net-add-severs 1 undo",
-		sim.NoGuard:  "add-3-5 1 undo, die n2 14.0 40s", // right before n3 gets its vote
+		sim.NoGuard:  "add-3-5 1 undo, die n2 14.0 40s", // while the new nodes get their votes
 
 		sim.NoFailure: "conf-set-rolling-balks 1 undo",
 		sim.NoResume:  "conf-set 1 resume, kill n1 5.1 1s",
