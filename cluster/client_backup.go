@@ -193,6 +193,9 @@ func (c *Client) checkOldAddress(ctx context.Context, r *planner.Restoring, targ
 	switch {
 	case err == nil && !f.IsParked:
 		r.CheckNotOld(&ps, f)
+	case err != nil && !isUnreachable(err) && !r.Backup.Conf.Config().Totem.Encrypted():
+		ps.Add(problem.CodeExists, target.Name, howto.Step("Power off that machine, or make sure that clusterctl can log in to it"),
+			"a machine that could not be identified responds at the node's old address %s, and no authkey would keep it out", target.Addresses[0])
 	case err != nil && !isUnreachable(err):
 		ps.AddNote(problem.Harmless("the restored cluster has a new key, and starts no resource, guest or job"),
 			problem.CodeExists, target.Name, howto.Step("Make sure that the old node is powered off"),

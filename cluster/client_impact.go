@@ -40,7 +40,8 @@ func (c *Client) listImpact(ctx context.Context, t *Task, old *view.View) {
 	})
 	if len(down) > 0 {
 		c.warn(problem.Problem{Message: "still down: " + describeImpact(down)}.
-			With(howto.Step("To see the cause and the repair, run", howto.Tool("doctor"))))
+			With(howto.Step("To see the cause and the repair, run", howto.Tool("doctor"))).
+			AsNote(problem.Harmless("it was down before the command, or the command's own result says so")))
 	}
 }
 

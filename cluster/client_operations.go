@@ -128,8 +128,14 @@ func (c *Client) endOperation(ctx context.Context, t *Task, v *view.View, nodes 
 		if err != nil && !t.Undoes {
 			return err
 		}
-		for _, p := range problem.ProblemsOf(err) { // a rollback has to try in any case
-			c.warn(p)
+		for _, p := range problem.ProblemsOf(err) { // a rollback must remain possible
+			t.Plan.Notes.AddHarm(problem.LostData, problem.CodeDiverged, []string{p.Node}, p.Node, p.Remedy,
+				"the rollback may replace the node's /etc/pve, and no copy could be saved: %s", p.Message)
+		}
+		if err != nil {
+			if isApproved, err := c.approve(ctx, t); err != nil || !isApproved {
+				return err
+			}
 		}
 	}
 

@@ -46,16 +46,6 @@ func HowToUpdateLater(name string) howto.Remedy {
 	return howto.If("When the node is reachable again, bring it back with the current corosync.conf and authkey", howto.Tool("start", name))
 }
 
-// HowToLockOut returns the alternative to SyncFirst for nodes that may boot at any time. It is howto.None if the key cannot be rotated.
-func HowToLockOut(v *view.View, names ...string) howto.Remedy {
-	var ps problem.Problems
-	if CheckRekeyable(&ps, v, nil); len(ps) > 0 {
-		return howto.None
-	}
-	return howto.OrIf("If "+problem.OrList(names)+" may boot before that, lock it out with a new authkey, which has a risk of its own",
-		howto.Tool("key", "rotate"))
-}
-
 // SyncFirst says how a node that missed a change, and would disturb the others, can return without harm. The
 // systemd unit of corosync does not start if the kernel was given nocluster. So
 // the node can get the new files before its corosync joins the others.

@@ -25,6 +25,7 @@ const (
 	statusOver       = 78
 	statusPending    = 79
 	statusWarned     = 81
+	statusLeftUndone = 82
 )
 
 // shellNode is a Node on a machine with a shell. Everything runs in one bash there,
@@ -261,6 +262,8 @@ func (n *shellNode) Do(ctx context.Context, operation string, note Note, ops []o
 		return pendingError{err}
 	case statusWarned:
 		return op.WarningError{Text: err.Error()}
+	case statusLeftUndone:
+		return op.WarningError{Text: err.Error(), IsUndone: true}
 	}
 	return err
 }

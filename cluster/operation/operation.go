@@ -313,8 +313,12 @@ func (o *Operation) Left(undo bool) *node.Plan {
 		if o.CommitPoint() == "" {
 			p.Quorum.After = p.Quorum.Before
 		}
-		p.Accepted = slices.Concat(p.Accepted, o.strays.acceptedWords())
-		for _, s := range o.strays.withStopFirst(stepsToUndo(whole, o.lastMaybeBegun())) {
+		usual := stepsToUndo(whole, o.lastMaybeBegun())
+		steps := o.strays.withStopFirst(usual)
+		if len(steps) > len(usual) {
+			p.Accepted = slices.Concat(p.Accepted, o.strays.acceptedWords())
+		}
+		for _, s := range steps {
 			p.Steps = append(p.Steps, wordedAsUndo(whole, s, ""))
 		}
 		return &p

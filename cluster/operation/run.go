@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"clusterctl/cluster/node"
@@ -65,6 +66,8 @@ type run struct {
 	hasChangedVotes bool                  // this run has sent a step that changes votes or membership
 	startedCorosync time.Time             // when this run has last started corosync; zero: never
 	hasJustFailed   bool                  // the nodes reported a failure of a step that no earlier run had sent
+
+	undoneLock sync.Mutex
 }
 
 // Run executes plan on nodes, which must contain every node of the plan. If it returns nil, every
@@ -175,20 +178,33 @@ func (r *run) runStep(ctx context.Context, i int) error {
 	return r.awaitPostcondition(ctx, step)
 }
 
-// goOnDespite turns the failure of a soft step into a warning. If a node keeps its access, the job is incomplete.
+// goOnDespite turns the failure of a soft step into a warning. Unless the step only waits for other people's tasks, the job is
+// then incomplete.
 func (r *run) goOnDespite(ctx context.Context, step node.Step, failure error) error {
-	if err := r.WarnInstead(ctx, failure); err != nil || failure == nil || !op.Means(op.RevokesAccess, step.Do.Ops...) {
-		return err
+	if failure == nil || ctx.Err() != nil || step.Do.HasOp(op.KindAwaitTasks) {
+		return r.WarnInstead(ctx, failure)
 	}
 
-	var undone problem.Problems
-	undone.AddUndone(problem.CodeLeftover, "", howto.Step("Finish the step by hand", howto.Tool("help", string(problem.CodeLeftover))),
-		"this step has failed: %s", step.What)
+	for _, p := range problem.ProblemsOf(failure) {
+		if op.Means(op.RevokesAccess, step.Do.Ops...) {
+			p.Code = problem.CodeLeftover
+			p.SetRemedy(howto.Join(p.Remedy, howto.Step("Finish the step by hand", howto.Tool("help", string(problem.CodeLeftover)))))
+		}
+		r.leaveUndone(p)
+	}
+	return nil
+}
+
+// leaveUndone reports a part of the job that could not be done. Nodes may do that at the same time.
+func (r *run) leaveUndone(p problem.Problem) {
+	r.undoneLock.Lock()
+	defer r.undoneLock.Unlock()
+
+	undone := problem.Problems{p.AsUndone()}
 	r.WarnOf("warning: ", undone)
 	if r.executor.LeftUndone != nil {
 		r.executor.LeftUndone(undone)
 	}
-	return nil
 }
 
 // awaitPostcondition waits until the members see the state that the step is meant to produce.

@@ -12,6 +12,7 @@ import (
 	"clusterctl/cluster/operation/session"
 	"clusterctl/cluster/operation/watch"
 	"clusterctl/cluster/problem"
+	"clusterctl/internal/howto"
 )
 
 // This file leads from a step or an undo act to the shell on a node:
@@ -161,6 +162,10 @@ func (r *run) doOps(ctx context.Context, n node.Node, note node.Note, ops []op.O
 		return err
 	}
 
-	r.Warn("warning: " + n.Name() + ": " + warning.Text)
+	if warning.IsUndone {
+		r.leaveUndone(problem.New(problem.CodeLeftToDo, n.Name(), howto.None, "%s", warning.Text))
+	} else {
+		r.Warn("warning: " + n.Name() + ": " + warning.Text)
+	}
 	return nil
 }

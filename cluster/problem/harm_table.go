@@ -50,7 +50,7 @@ func HarmTable() []HarmInfo {
 		{Outage, CodeHAGuest, "GUEST", "HA may not move or recover a guest"},
 		{Outage, CodeHARule, "RULE", "HA ignores a rule for a guest (whatif)"},
 		{Outage, CodeHostname, "NODE", "only corosync gets the node's new name"},
-		{Outage, CodeInterfaces, "", "the interfaces file gets new errors"},
+		{Outage, CodeInterfaces, "NODE", "the interfaces file gets new errors"},
 		{Outage, CodeMasked, "UNIT@NODE", "a unit that was masked on purpose starts"},
 		{Outage, CodeMemory, "NODE", "the other nodes lack memory for the guests"},
 		{Outage, CodeNameAtBoot, "TOOL|FILE", "the next boot restores the old host name"},
@@ -68,6 +68,7 @@ func HarmTable() []HarmInfo {
 		{Outage, CodeSearchFailed, "NODE", "uses of the old name or address may be missed"},
 		{Outage, CodeUnreadSetting, "SETTING", "the setting's effect on a failover is unknown"},
 
+		{Reset, CodeConfigInvalid, "short-token", "a brief delay gets a node fenced or reset"},
 		{Reset, CodeFence, "NODE", "the command could get the node fenced or reset"},
 		{Reset, CodeFenced, "NODE", "Pacemaker fences a node that is unclean"},
 		{Reset, CodeNameInUse, "RESOURCE", "a resource fails to stop under the new name"},
@@ -75,6 +76,7 @@ func HarmTable() []HarmInfo {
 		{Reset, CodeSBDTimeout, "", "sbd times out before corosync has recovered"},
 		{Reset, CodeTwoNode, "", "after the next failure, HA or diskless sbd (two-node:sbd) resets the surviving nodes"},
 
+		{ExposedAccess, CodeConfigInvalid, "unencrypted", "a new file turns encryption off"},
 		{ExposedAccess, CodeGuestRights, "GUEST|USER", "users or tokens gain rights to a guest"},
 		{ExposedAccess, CodeGuests, "firewall", "guest firewalls are off during a rename"},
 		{ExposedAccess, CodeKeyMode, "", "the key goes into a world-readable file"},

@@ -31,6 +31,7 @@ var indirectCodes = map[string][]problem.Code{
 	"risk.HarmKind":            nil, // those of risk.Risk
 	"upgrade.WhyNodesTakeOver": {problem.CodeFence},
 	"doctor.addUnmaskingHarm":  {problem.CodeMasked},
+	"network.checkAddedByHand": {problem.CodeAddressAtBoot},
 	"pve.WarnOfNewHome":        {problem.CodeLeftover},
 	"planner.findDisturbance":  {problem.CodeOwed},
 

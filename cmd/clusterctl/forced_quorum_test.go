@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 
+	"clusterctl/cluster/node"
 	"clusterctl/test/sim"
 )
 
@@ -48,6 +49,23 @@ func TestExpectedLeavesNoSecondQuorumAmongReachableNodes(t *testing.T) {
 				s.expect(0, "status")
 			})
 		})
+	}
+}
+
+func TestExpectedDoesNotPutAnOldFileInForce(t *testing.T) {
+	s := newScriptedCluster(t, 3, "")
+	s.powerOff("n3")
+	s.expect(0, "conf set totem.token 5000")
+	s.Machine("n1").Stop("corosync")
+	s.Machine("n2").Stop("corosync")
+	s.Machine("n3").Enable("corosync")
+	s.powerOn("n3")
+
+	s.expect(1, "expected 1 --yes")
+	s.run(s.firstAdviceOf("expected 1 --yes"))
+	s.expect(0, "expected 1 --yes")
+	if s.Machine("n3").File(node.ConfPath) != s.Machine("n1").File(node.ConfPath) {
+		t.Error("n3 has quorum with the old file")
 	}
 }
 

@@ -183,8 +183,14 @@ func TestAMissedChangeNeedsConsentOnlyIfTheNodeWouldDisturb(t *testing.T) {
 		"it does not know a member":     {size: 5, line: "add n3", prepare: withoutN3, want: problem.Outage},
 		"it takes over, and then exits": {size: 2, line: setToken, prepare: withDevice("n1", "n2"), want: problem.Outage},
 		"it keeps the device's vote":    {size: 2, line: "qdevice remove", prepare: withDevice("n1", "n2"), want: problem.SecondQuorum},
-		"it freezes the arbiter":        {size: 5, line: "delnode n4", prepare: withDevice("n1", "n2", "n3", "n4", "n5"), want: problem.Outage},
-		"it rejoins with other votes":   {size: 5, line: "delnode n4", prepare: (*scriptedCluster).dropVersion, want: problem.SecondQuorum},
+		"it has another hash, and the device's vote": {
+			size: 2, line: "conf set totem.crypto_hash sha512", prepare: withDevice("n1", "n2"), want: problem.SecondQuorum,
+		},
+		"it meets another offline node first": {
+			size: 7, line: "delnode n3 --keep-key", prepare: func(s *scriptedCluster) { s.powerOff("n6") }, want: problem.SecondQuorum,
+		},
+		"it freezes the arbiter":      {size: 5, line: "delnode n4", prepare: withDevice("n1", "n2", "n3", "n4", "n5"), want: problem.Outage},
+		"it rejoins with other votes": {size: 5, line: "delnode n4", prepare: (*scriptedCluster).dropVersion, want: problem.SecondQuorum},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScriptedCluster(t, test.size, test.quorum)
@@ -308,6 +314,35 @@ func TestStartDoesNotSpreadAnEditThatHasNeverRun(t *testing.T) {
 	s.expect(1, "start --all")
 	if s.Machine("n2").File(node.ConfPath) != before {
 		t.Error("n2 has got the edit")
+	}
+}
+
+func TestStartDoesNotLetMoreNodesOutvoteANewerFile(t *testing.T) {
+	s := newScriptedCluster(t, 3, "")
+	s.expect(0, "stop --all --yes")
+	n1 := s.Machine("n1")
+	n1.SetFile(node.ConfPath, strings.Replace(n1.File(node.ConfPath), "config_version: 1", "config_version: 9", 1))
+
+	s.expect(1, "start n2 n3")
+	s.expect(0, s.firstAdviceOf("start n2 n3")+" --yes")
+	s.expect(0, "start --all")
+}
+
+func TestStartLeavesNoNodesRunningThatWouldJoinWithAnOldFile(t *testing.T) {
+	s := newScriptedCluster(t, 5, "")
+	s.powerOff("n4")
+	s.powerOff("n5")
+	s.expect(0, "conf set totem.token 5000")
+	s.expect(0, "disable n1")
+	s.cutPower()
+	for _, name := range []string{"n1", "n4", "n5"} {
+		s.powerOn(name)
+	}
+
+	s.expect(1, "start n1")
+	s.expect(0, s.firstAdviceOf("start n1"))
+	if s.Machine("n4").File(node.ConfPath) != s.Machine("n1").File(node.ConfPath) {
+		t.Error("n4 has joined with the old file")
 	}
 }
 

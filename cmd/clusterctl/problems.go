@@ -144,7 +144,7 @@ func (ui *console) printProblem(w io.Writer, p problem.Problem) {
 	if p.Severity() == problem.Warning {
 		style = cli.Warn
 	}
-	fmt.Fprint(w, ui.Paragraph(ui.Style(style, fmt.Sprintf("%-7s", p.Severity))+"  ", text))
+	fmt.Fprint(w, ui.Paragraph(ui.Style(style, fmt.Sprintf("%-7s", p.Severity()))+"  ", text))
 	fmt.Fprint(w, ui.Remedy(findingIndent, p.Remedy))
 }
 
@@ -246,7 +246,7 @@ func foldNodeErrors(errs []error) string {
 func foldFindings(ui *console, ps problem.Problems) problem.Problems {
 	ps = ui.foldProblems(ps)
 	var folded problem.Problems
-	for _, alike := range lists.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity, p.Remedy.String()) }) {
+	for _, alike := range lists.GroupBy(ps, func(p problem.Problem) string { return fmt.Sprint(p.Code, p.Severity(), p.Remedy.String()) }) {
 		nodes := len(lists.GroupBy(alike, func(p problem.Problem) string { return p.Node }))
 		if ui.Folds(nodes) && alike[0].Severity() == problem.Warning {
 			alike[0].Message += fmt.Sprintf(" (%d nodes have similar warnings; use -v to list them)", nodes)

@@ -50,24 +50,12 @@ func newPair(t *testing.T, quorum string) *scriptedCluster {
 func TestARollbackToTwoNodeGivesNoSecondQuorumWithTheAddedNode(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		s := newPair(t, " two_node: 1\n")
-		s.Machine("n2").Fail = func(note node.Note, o op.Op) error {
-			if note.Step == "reload-2" && o.Kind == op.KindReloadConf {
-				return errors.New("it broke")
-			}
-			return nil
-		}
-		s.Machine("n3").Fail = s.Machine("n2").Fail
-		s.Machine("n1").Fail = func(note node.Note, o op.Op) error {
-			switch {
-			case o.Kind != op.KindReloadConf:
-			case note.Phase == node.Undoing:
+		s.wrap = func(_ string, n node.Node) node.Node { return answeringNode{n, "reload-2", errors.New("it broke")} }
+		s.failAndThen("no step", func(o op.Op) {
+			if o.Kind == op.KindReloadConf {
 				s.Machine("n1").Side(1)
-			case note.Step == "reload-2":
-				s.Machine("n1").Reload()
-				return errors.New("it broke")
 			}
-			return nil
-		}
+		})
 		s.expect(5, "add n3 --timeout 10m")
 		s.checkOneQuorumAtMost()
 

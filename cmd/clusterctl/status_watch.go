@@ -301,7 +301,7 @@ func (w *statusWatch) writeProblems(out io.Writer) {
 	for _, p := range w.ui.foldProblems(s.Problems) {
 		style := map[problem.Severity]cli.Style{problem.Error: cli.Bad, problem.Warning: cli.Warn}[p.Severity()]
 		text, _, _ := strings.Cut(p.Message, "\n")
-		fmt.Fprintf(out, "  %s  %s\n", st.Style(style, fmt.Sprintf("%-7s", p.Severity)), cli.Clean(withNode(p.Node, text)))
+		fmt.Fprintf(out, "  %s  %s\n", st.Style(style, fmt.Sprintf("%-7s", p.Severity())), cli.Clean(withNode(p.Node, text)))
 	}
 }
 

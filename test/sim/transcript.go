@@ -82,7 +82,7 @@ func (t *transcript) addResult(err error) {
 		t.add("host: %s", left.Node)
 	}
 	for _, p := range problem.ProblemsOf(err) {
-		t.add("%s: %s %s", p.Severity, p.Code, p)
+		t.add("%s: %s %s", p.Severity(), p.Code, p)
 	}
 }
 

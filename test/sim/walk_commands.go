@@ -284,7 +284,7 @@ func (w *walker) logResult(c *invocation, err error) {
 	}
 	for _, p := range problem.ProblemsOf(err) {
 		message, _, _ := strings.Cut(p.Message, "\n")
-		w.logLine("    %s: %s: %s %s", p.Severity, p.Code, p.Node, message)
+		w.logLine("    %s: %s: %s %s", p.Severity(), p.Code, p.Node, message)
 	}
 }
 

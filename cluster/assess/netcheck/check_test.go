@@ -226,7 +226,7 @@ func TestWhatACheckFinds(t *testing.T) {
 			var got []string
 			fit := true
 			for _, p := range f.Findings {
-				got = append(got, fmt.Sprintf("%s %s %s: %s", p.Severity, p.Code, p.Node, p.Message))
+				got = append(got, fmt.Sprintf("%s %s %s: %s", p.Severity(), p.Code, p.Node, p.Message))
 				fit = fit && p.Severity() == problem.Warning
 				if p.Remedy.String() == "" {
 					t.Errorf("%s: no remedy", p)
@@ -433,7 +433,7 @@ func TestWhatKnockingTells(t *testing.T) {
 			_, got := sendWith(t, clustertest.PlanOf(t, clustertest.Request("n1", "n2", "n3"), clustertest.ThreeMachines()), clustertest.ThreeMachines(), tt.said)
 			var texts []string
 			for _, p := range got {
-				texts = append(texts, fmt.Sprintf("%s %s: %s", p.Severity, p.Node, p.Message))
+				texts = append(texts, fmt.Sprintf("%s %s: %s", p.Severity(), p.Node, p.Message))
 			}
 			text := strings.Join(texts, "\n")
 			if len(got) > 1 || (tt.want == "") != (text == "") || !strings.HasPrefix(text, tt.want) {
@@ -474,7 +474,7 @@ func TestACheckMeasuresTheWayToTheArbiter(t *testing.T) {
 			var found []string
 			for _, p := range f.Findings {
 				if strings.Contains(p.Message, "quorum device") {
-					found = append(found, fmt.Sprintf("%s %s %s: %s", p.Severity, p.Code, p.Node, p.Message))
+					found = append(found, fmt.Sprintf("%s %s %s: %s", p.Severity(), p.Code, p.Node, p.Message))
 				}
 			}
 			if got := strings.Join(found, "\n"); got != tt.want || len(f.Arbiter) != 2 || f.Arbiter[0].To != "q1" || f.Arbiter[0].Port != 5403 {

@@ -358,7 +358,7 @@ func TestTheReportShowsWhatRunsOnEachSide(t *testing.T) {
 				}
 			}
 		}
-		want := map[string][]string{"clusterctl stop n1 n2": {"web"}, "clusterctl stop n3 --force": {"db"}}
+		want := map[string][]string{"clusterctl stop n1 n2": {"web"}, "clusterctl stop n3 --accept no-successor": {"db"}}
 		if !maps.EqualFunc(work, want, slices.Equal) {
 			t.Errorf("got %v, want %v", work, want)
 		}

@@ -275,9 +275,10 @@ func diagnoseMembers(ps *problem.Findings, v *view.View, s *Status, names map[no
 			ps.Warn(problem.CodeOwed, n.Name, advice.HowToUpdateLater(n.Name),
 				"the node missed a configuration change and is locked out, so it can boot without disturbing the cluster")
 		default:
-			danger, remedy := v.OldFileDanger(), advice.HowToUpdateLater(n.Name)
-			if danger != "" {
-				remedy = howto.Join(advice.SyncFirst(n.Name), advice.HowToLockOut(v, n.Name))
+			danger, remedy := v.OldFileDanger(), advice.SyncFirst(n.Name)
+			if danger == "" && !pacemaker.MembersRunSBD(v) { // only the plan knew what has changed
+				remedy = howto.Join(advice.HowToUpdateLater(n.Name),
+					howto.If("If nodes or addresses have changed since, first boot it with the kernel parameter nocluster, so that it cannot stall the others"))
 			}
 			ps.Warn(problem.CodeOwed, n.Name, remedy, "the node last ran with corosync.conf version %d, but the cluster is now at version %d%s",
 				last, s.Cluster.ConfigVersion, text.OrNothing("; ", danger))

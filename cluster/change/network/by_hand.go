@@ -20,7 +20,9 @@ func (n *renumberedNode) checkAddedByHand(ps *problem.Problems) {
 	var texts []string
 	for _, m := range n.moves {
 		if n.hasAddress(m.new.Addr()) {
-			n.survey.Boot.Refuse(ps, n.view, m.new.Addr())
+			for _, loss := range n.survey.Boot.Describe(n.view, m.new.Addr()) { // even a doubt, because the old address goes
+				*ps = append(*ps, loss.AsHarm(problem.Outage, n.view.Name))
+			}
 			continue
 		}
 		missing = append(missing, bootnet.Change{Device: m.device, Add: m.new})

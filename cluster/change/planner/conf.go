@@ -158,6 +158,10 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 		return edit, err
 	}
 	checkNoWorse(v, &ps, wanted)
+	if s.Text != nil && v.Conf.Config().Totem.Encrypted() && !wanted.Config().Totem.Encrypted() { // no argument says so
+		ps.AddHarm(problem.ExposedAccess, problem.CodeConfigInvalid, []string{string(corosyncconf.CodeUnencrypted)}, "",
+			howto.Step("Keep the crypto_cipher and crypto_hash settings"), "the new corosync.conf turns encryption off")
+	}
 
 	edit.notes = ps
 	return edit, ps.Err()
@@ -405,6 +409,15 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 // have. It reports new warnings as warnings.
 func checkNoWorse(v *view.View, ps *problem.Problems, wanted *corosyncconf.File) {
 	reportNewFindings(ps, v.Conf, wanted, v.Target())
+
+	isShortToken := func(f corosyncconf.Finding) bool { return f.Code == corosyncconf.CodeShortToken }
+	resetsNodes := func(f *node.Facts) bool {
+		return view.HasArmedWatchdog(f) || f.Pacemaker != nil && f.Pacemaker.Fencing
+	}
+	if slices.ContainsFunc(v.ReachedFacts(), resetsNodes) && slices.ContainsFunc(corosyncconf.Worse(v.Conf, wanted, v.Target()), isShortToken) {
+		ps.AddHarm(problem.Reset, problem.CodeConfigInvalid, []string{string(corosyncconf.CodeShortToken)}, "",
+			howto.Step("Choose a longer token timeout"), "with so short a token timeout, a brief delay could get a node fenced or reset")
+	}
 }
 
 func reportNewFindings(ps *problem.Problems, old, wanted *corosyncconf.File, target corosyncconf.Target) {
@@ -419,7 +432,7 @@ func reportNewFindings(ps *problem.Problems, old, wanted *corosyncconf.File, tar
 		case f.Code == corosyncconf.CodeKeyInFile:
 			ps.AddHarm(problem.ExposedAccess, problem.CodeKeyMode, nil, "", remedy, "%s", message)
 		default:
-			ps.AddNote(problem.Harmless("the admin has asked for this setting, and votes and watchdogs have their own checks"),
+			ps.AddNote(problem.Harmless("the admin has asked for this setting, and its effects on votes, resets and encryption have their own checks"),
 				problem.CodeConfigInvalid, "", remedy, "%s", message)
 		}
 	}

@@ -154,10 +154,15 @@ func checkSkippable(v *view.View, ps *problem.Problems, n *view.Node, s DestroyS
 		*ps = append(*ps, p)
 		return
 	}
-	ps.AddNote(problem.Harmless("--offline asks for this, and the cluster starts nothing in place of the node"),
-		problem.CodeOffline, n.Name,
+
+	skip := problem.New(problem.CodeOffline, n.Name,
 		howto.Join(howto.Step("Make sure that the node is powered off"), howToDestroyLater(n.Name, s.Name)),
 		"skipping this node: it will keep its cluster configuration")
+	if v.StateOf(n) == view.Unreadable { // it is up, and --offline is for dead nodes
+		*ps = append(*ps, skip.AsUndone())
+		return
+	}
+	*ps = append(*ps, skip.AsNote(problem.Harmless("--offline asks for this, and the cluster starts nothing in place of the node")))
 }
 
 func howToDestroyLater(name, cluster string) howto.Remedy {

@@ -46,6 +46,9 @@ func Expected(votes int, v *view.View) (*node.Plan, error) {
 	act.Ops = expectOps(model, act, status)
 	witnesses := model.Check(&node.Plan{}, act).Assuming(quorumcheck.Certain)
 	checkExpectedVotes(&ps, v, votes, part, members, witnesses)
+	if votes < status.Expected && !v.IsQuorate() {
+		checkNoOutsiderIsNewer(&ps, v, part)
+	}
 	if err := ps.Err(); err != nil {
 		return nil, err
 	}

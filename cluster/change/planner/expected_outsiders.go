@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
@@ -19,6 +20,26 @@ import (
 // outsidersOf returns the nodes that are in one of the states, and not in the partition.
 func outsidersOf(v *view.View, part *view.Partition, states ...view.NodeState) []*view.Node {
 	return slices.DeleteFunc(v.NodesIn(states...), part.Has)
+}
+
+// checkNoOutsiderIsNewer refuses to force quorum on an old corosync.conf while a node with a newer one is at hand. The
+// quorum would make the old file the cluster's.
+func checkNoOutsiderIsNewer(ps *problem.Problems, v *view.View, part *view.Partition) {
+	running := uint64(0)
+	for _, n := range part.Seen {
+		running = max(running, n.Facts.SeenState().Version)
+	}
+	newer := slices.DeleteFunc(nodesWithNewerFile(v, running), part.Has)
+	if len(newer) == 0 {
+		return
+	}
+
+	remedy := advice.WhoseFile(v)
+	if outdated := v.Outdated(); slices.ContainsFunc(outdated, part.Has) {
+		remedy = advice.HowToUpdate(view.NamesOf(outdated)...)
+	}
+	ps.Add(problem.CodeBehind, "", remedy, "%s has a newer corosync.conf than the one that is in use on %s",
+		newer[0].Name, problem.NamesOrCount(view.NamesOf(part.Seen)))
 }
 
 // warnOfUnreadOutsiders adds the harm of the outsiders that clusterctl cannot stop.

@@ -26,24 +26,37 @@ func (r *rollout) checkLockOut() error {
 		return nil
 	}
 
-	if obstacle := r.findLockOutObstacle(absent); obstacle != "" {
+	if obstacle := findLockOutObstacle(r.view, absent); obstacle != "" {
 		return problem.Refusal(problem.CodeUnreachable, absent[0], howToBringBack(r.view, absent...),
 			"the node is unreachable, and cannot be locked out with a new authkey: %s", obstacle)
 	}
-	for _, name := range absent {
-		r.plan.Notes.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, []string{name}, name,
-			howto.Join(howto.Step("If possible, bring the node back online first"), advice.HowToUpdateLater(name)),
-			"the node is offline and will be locked out; if anybody then forces quorum on it, the split brain will not end by itself")
+	for _, n := range r.absentNodes() {
+		cause := "anybody then forces quorum on it"
+		if last := r.view.LastVersion(n.Conf.ID); last < runningVersion(r.plan) { // that file is not known
+			cause = "an older corosync.conf gives it quorum, or anybody forces quorum on it"
+		}
+		r.plan.Notes.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, []string{n.Name}, n.Name,
+			howto.Join(howToBringBack(r.view, n.Name), advice.HowToUpdateLater(n.Name)),
+			"the node is offline and will be locked out; if %s, the split brain will not end by itself", cause)
 	}
 	return nil
 }
 
+// howToLockOut returns the alternative to advice.SyncFirst for a node that may boot at any time. It is howto.None if the key
+// cannot be rotated.
+func howToLockOut(v *view.View, name string) howto.Remedy {
+	var ps problem.Problems
+	if advice.CheckRekeyable(&ps, v, nil); len(ps) > 0 {
+		return howto.None
+	}
+	return howto.OrIf("If "+name+" may boot before that, lock it out with a new authkey, which has a risk of its own", howto.Tool("key", "rotate"))
+}
+
 // findLockOutObstacle says why nodes must not be locked out, or returns "".
-func (r *rollout) findLockOutObstacle(absent []string) string {
-	v := r.view
+func findLockOutObstacle(v *view.View, absent []string) string {
 	model, who := v.QuorumModel(), problem.NamesOrCount(absent)
 	switch {
-	case r.mayLeakKey():
+	case mayLeakKey(v):
 		return "csync2 could copy the new key to a removed node"
 	case model.MayKeepQuorumAlone(v.Conf, absent, true):
 		return who + " may still be running with quorum in a separate partition"
@@ -54,12 +67,12 @@ func (r *rollout) findLockOutObstacle(absent []string) string {
 }
 
 // mayLeakKey reports whether csync2 is in use, and nodes have left with the key. The absent nodes may still list those as hosts.
-func (r *rollout) mayLeakKey() bool {
+func mayLeakKey(v *view.View) bool {
 	usesCsync2 := func(f *node.Facts) bool {
-		hosts, err := r.view.Csync2Hosts(f)
+		hosts, err := v.Csync2Hosts(f)
 		return len(hosts) > 0 || err != nil
 	}
-	return len(formerKeyHolders(r.view)) > 0 && slices.ContainsFunc(r.view.ReachedFacts(), usesCsync2)
+	return len(formerKeyHolders(v)) > 0 && slices.ContainsFunc(v.ReachedFacts(), usesCsync2)
 }
 
 // findOwnQuorum says how nodes could get quorum if they boot with the file conf and meet no other node, or returns "".

@@ -78,13 +78,17 @@ func (m missedChange) findDisturbance(n *view.Node) (kind problem.HarmKind, dang
 	v := m.view
 	last := v.LastVersion(n.Conf.ID)
 	isLockedOut, wasBehind := last > 0 && v.LocksOut(last), last > 0 && last < m.oldVersion
-	exits := !v.LacksVersion(n) && !isLockedOut && !wasBehind // otherwise this change is not what makes it exit
 	reached, unreached := m.splitByReach(*n.Conf)
+	exits := len(reached) > 0 && !v.LacksVersion(n) && !isLockedOut && !wasBehind // otherwise this change does not make it exit
 
 	ownQuorum := findOwnQuorum(v, m.old, m.absent)
 	switch votes := m.findChangeOfVotes(); {
 	case votes != "" && ownQuorum != "":
 		return problem.SecondQuorum, "with the old file, " + ownQuorum
+	case len(reached) == 0 && ownQuorum != "":
+		return problem.SecondQuorum, "with the old file it reaches no other node, and " + ownQuorum
+	case votes != "" && len(m.absent) > 1 && !isLockedOut: // corosync compares versions only when it first meets another node
+		return problem.SecondQuorum, "if it meets another offline node first, both rejoin without this change (" + votes + ") and count votes differently"
 	case votes != "" && v.LacksVersion(n):
 		return problem.SecondQuorum, "its file has no config_version, so it would rejoin without this change (" + votes + ") and count votes differently"
 	case m.freezesArbiter():
@@ -113,11 +117,13 @@ func (m missedChange) splitByReach(absent corosyncconf.Node) (reached, unreached
 	}
 
 	conf := m.current.Config()
+	oldCipher, oldHash := m.old.Config().Totem.Crypto()
+	cipher, hash := conf.Totem.Crypto()
 	for _, n := range conf.Nodes {
 		isCommon := func(link int) bool { return isUnchanged(n.ID, link) && isUnchanged(absent.ID, link) }
 		switch {
 		case slices.Contains(m.absent, n.Label()):
-		case slices.ContainsFunc(conf.Links(), isCommon):
+		case cipher == oldCipher && hash == oldHash && slices.ContainsFunc(conf.Links(), isCommon):
 			reached = append(reached, n.Label())
 		default:
 			unreached = append(unreached, n.Label())
@@ -176,10 +182,10 @@ func (m missedChange) howToUpdateFirst(n *view.Node) howto.Remedy {
 	switch {
 	case v.StateOf(n) != view.Unreachable:
 		return howToSyncLater()
-	case m.freezesArbiter() || findOwnQuorum(v, m.old, m.absent) != "" || findActingPacemaker(v, m.absent) != "":
+	case m.freezesArbiter() || findOwnQuorum(v, m.old, m.absent) != "" || findLockOutObstacle(v, m.absent) != "":
 		return advice.SyncFirst(n.Name)
 	}
-	return howto.Join(advice.SyncFirst(n.Name), advice.HowToLockOut(v, n.Name))
+	return howto.Join(advice.SyncFirst(n.Name), howToLockOut(v, n.Name))
 }
 
 func howToSyncLater() howto.Remedy {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"clusterctl/cluster/advice"
 	"clusterctl/cluster/assess/verdict"
 	"clusterctl/cluster/change/outofservice"
 	"clusterctl/cluster/model/view"
@@ -20,6 +21,11 @@ import (
 // StartConnected is Start that also brings back outdated nodes. It reads the key from nodes. If that is nil, the
 // plan is only for showing.
 func StartConnected(ctx context.Context, s ServiceSpec, v *view.View, nodes map[string]node.Node) (*node.Plan, error) {
+	if newer := nodesWithNewerFile(v, v.Conf.ConfigVersion()); len(newer) > 0 && !v.IsQuorate() && !s.All { // Start checks all files
+		return nil, problem.Refusal(problem.CodeConfigDrift, newer[0].Name, advice.WhoseFile(v),
+			"the node has a newer corosync.conf than the others, and nothing shows whether the cluster has used it")
+	}
+
 	outdated := v.Outdated()
 	if len(outdated) == 0 {
 		return Start(s, v)
@@ -27,6 +33,11 @@ func StartConnected(ctx context.Context, s ServiceSpec, v *view.View, nodes map[
 
 	chosen := ChooseNodes(s, &problem.Problems{}, v, "start") // Start reports what is wrong with the request
 	returning := lists.Filter(outdated, func(n *view.Node) bool { return view.IsAmong(chosen, n.Name) })
+	if left := lists.Without(settledOutdated(v), view.NamesOf(chosen)); len(left) > 0 && !v.IsQuorate() {
+		return nil, problem.Refusal(problem.CodeBehind, "", advice.HowToUpdate(slices.Concat(view.NamesOf(chosen), left)...),
+			"corosync is running on %s with an outdated corosync.conf, and would keep using it", problem.NamesOrCount(left))
+	}
+
 	back := newReturn(v, returning)
 	if len(returning) == 0 {
 		return back.plan(s, &node.Plan{})
@@ -54,6 +65,23 @@ func StartConnected(ctx context.Context, s ServiceSpec, v *view.View, nodes map[
 	sy.planConfCopy(files, current.Facts.Conf.File)
 	sy.planKey(files, key)
 	return back.plan(s, files)
+}
+
+// nodesWithNewerFile returns the listed nodes whose corosync.conf has a higher config_version.
+func nodesWithNewerFile(v *view.View, version uint64) []*view.Node {
+	return lists.Filter(v.NodesIn(view.Member, view.Apart, view.Stopped), func(n *view.Node) bool {
+		return n.IsRead() && !v.IsNewMachine(n) && n.Facts.Conf.Err == nil && n.Facts.Conf.File != nil &&
+			n.Facts.Conf.ClusterName() == v.Conf.Config().Totem.ClusterName && n.Facts.Conf.File.ConfigVersion() > version
+	})
+}
+
+// settledOutdated returns the outdated nodes that would join a current one with their old file. corosync compares versions
+// only when it first meets another node, and these have met each other.
+func settledOutdated(v *view.View) []string {
+	current := v.CurrentNode()
+	return view.NamesOf(lists.Filter(v.Outdated(), func(n *view.Node) bool {
+		return len(n.Facts.SeenState().Members) > 1 && !v.HaveDifferentKeys([]*view.Node{n, current})
+	}))
 }
 
 // syncWithRestart is Sync for a cluster in which outdated nodes are running. It returns nil if there are none, or if the

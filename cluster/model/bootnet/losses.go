@@ -90,7 +90,7 @@ func (c Config) Refuse(ps *problem.Problems, n *view.Node, addresses ...netip.Ad
 		if l.IsCertain {
 			ps.AddHarm(problem.Outage, problem.CodeAddressAtBoot, []string{n.Name}, n.Name, l.remedy(), "%s", l.Message)
 		} else {
-			ps.AddNote(problem.Harmless("the node has the address already, the plan does not change how it gets it, and nothing shows a loss"),
+			ps.AddNote(problem.Harmless("nothing shows a loss, and a node that does not come back takes no work with it"),
 				problem.CodeAddressAtBoot, n.Name, l.remedy(), "%s", l.Message)
 		}
 	}

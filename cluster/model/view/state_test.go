@@ -94,7 +94,7 @@ func TestOnlyAnUnreachableNodeIsTakenForDead(t *testing.T) {
 		"stop":       {"back online", func(v *view.View) (*node.Plan, error) { return dryrun.Stop(n2, v) }},
 		"restart":    {"back online", func(v *view.View) (*node.Plan, error) { return dryrun.Restart(n2, v) }},
 		"key rotate": {"delnode --offline n3", changing(t)["key rotate"]},
-		"delnode": {"nocluster", func(v *view.View) (*node.Plan, error) { // n1 has no quorum without both of the others
+		"delnode": {"delnode --offline n3", func(v *view.View) (*node.Plan, error) { // n1 has no quorum without both of the others
 			return planner.Delete(planner.DeleteSpec{Nodes: []string{"n2"}, Force: true, KeepKey: true}, v)
 		}},
 		"park": {"Power on", func(v *view.View) (*node.Plan, error) {

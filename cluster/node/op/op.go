@@ -56,7 +56,10 @@ func (o Op) ChangesNetwork() bool {
 func (o Op) BeginsTrial() bool { return o.Kind == KindTryNetwork || o.Kind == KindTryNetworkDetached }
 
 // WarningError reports that a node has carried out all operations of a step, and has a warning for the admin.
-type WarningError struct{ Text string }
+type WarningError struct {
+	Text     string
+	IsUndone bool // it names a part of the job that the node could not do
+}
 
 func (e WarningError) Error() string { return e.Text }
 

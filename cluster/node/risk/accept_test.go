@@ -31,7 +31,7 @@ func TestTheFlagIsReadyToPaste(t *testing.T) {
 }
 
 func TestManySubjectsBecomeTheirCodeOnlyIfItHasOneKindOfHarm(t *testing.T) {
-	for code, isShortened := range map[problem.Code]bool{problem.CodeOwed: true, problem.CodeGuests: false} {
+	for code, isShortened := range map[problem.Code]bool{problem.CodeResource: true, problem.CodeGuests: false} {
 		harm := problem.Problem{Code: code}.AsHarm(problem.Outage, "1", "2", "3", "4", "5", "6").Harm
 		if got := risk.AcceptFlag(harm.Words()); (got == "--accept "+string(code)) != isShortened {
 			t.Error(got)

@@ -14,6 +14,7 @@ umask 077
 JOURNAL=/var/lib/clusterctl
 ENTRY= # the directory of the current operation, $JOURNAL/op/ID; the entry points set it
 HAS_WARNED=
+HAS_LEFT_UNDONE=
 PENDING=79
 
 # fail MESSAGE: prints the message and fails. A plain return after it passes its status on.
@@ -26,6 +27,12 @@ fail() {
 warn() {
   echo "$*" >&2
   HAS_WARNED=yes
+}
+
+# leave_undone MESSAGE: warns of a part of the job that could not be done. The command goes on, and exits with 3.
+leave_undone() {
+  warn "$@"
+  HAS_LEFT_UNDONE=yes
 }
 
 fail_as_changed() { # MESSAGE
@@ -94,6 +101,7 @@ step() {
     shift 9
   done
   note "$phase_after $step" || return
+  [ -z "$HAS_LEFT_UNDONE" ] || return 82
   [ -z "$HAS_WARNED" ] || return 81
 }
 

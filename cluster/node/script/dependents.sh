@@ -81,7 +81,7 @@ start_noted() { # FILE ID: units that would start Pacemaker stay in the file, un
   )
   for dependent in "${due[@]}"; do
     systemctl -q is-active -- "$dependent" ||
-      warn "$dependent was running before but did not start again; see journalctl -u $dependent on the node"
+      leave_undone "$dependent was running before but did not start again; see journalctl -u $dependent on the node"
   done
   if [ ${#later[@]} = 0 ]; then
     rm -f "$1"

@@ -141,7 +141,7 @@ op_reviveguests() {
       left+=" $guest"
     fi
   done
-  [ -z "$left" ] || warn "these guests were not migrated back:$left; use clusterctl undrain to bring them back"
+  [ -z "$left" ] || leave_undone "these guests were not migrated back:$left; use clusterctl undrain to bring them back"
   forget_guests "$(drop_listed "$guests" "$left")"
 }
 

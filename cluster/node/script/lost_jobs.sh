@@ -22,7 +22,7 @@ save_and_delete_job() {
 
   # Another job of the guest may have no other snapshot in common with its target.
   awk -v job="$1" -v guest="^${1%-*}-" '/^[a-z]+:/ && $2 ~ guest && $2 != job { exit 1 }' <<<"$jobs" || return 0
-  destroy_job_snapshots "$1" || warn "cannot remove the snapshots of replication job $1, so a rollback of guest ${1%-*} may fail"
+  destroy_job_snapshots "$1" || leave_undone "cannot remove the snapshots of replication job $1, so a rollback of guest ${1%-*} may fail"
 }
 
 # destroy_job_snapshots JOB: they would prevent the rollback to an older snapshot of the guest, and Proxmox VE removes them

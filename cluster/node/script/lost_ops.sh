@@ -161,7 +161,7 @@ op_detachguest() {
   [ "$guest_node" = "$ha_node" ] || return 0
 
   if [ "$job" != - ] && ! save_and_delete_job "$job" "$n"; then
-    warn "cannot remove replication job $job; until undrain, a migration of $guest to $lost may overwrite the newer data there"
+    leave_undone "cannot remove replication job $job; until undrain, a migration of $guest to $lost may overwrite the newer data there"
   fi
   if [ -n "$volumes" ] && ! with_config_lock "$guest" leave_volumes "$guest" "$n" "$volumes"; then
     warn "$guest cannot migrate until you remove these volumes from its configuration: $volumes"

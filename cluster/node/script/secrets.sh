@@ -126,7 +126,7 @@ delete_secrets_in_copies() {
     if [ -f "$copy/config.db" ]; then
       # A damaged copy must not stop the rest.
       output=$(delete_secrets_in_database "$copy/config.db" 2>&1 </dev/null) ||
-        warn "cannot delete the cluster's secrets in $copy/config.db, so delete that copy yourself: $output"
+        leave_undone "cannot delete the cluster's secrets in $copy/config.db, so delete that copy yourself: $output"
     elif is_cluster_ca "$copy/pve-root-ca.pem"; then
       delete_secrets_in "$copy" || return
     fi

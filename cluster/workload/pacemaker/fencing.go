@@ -54,7 +54,7 @@ func FenceRaceWarning() problem.Problem {
 	return problem.New(problem.CodeTwoNode, "",
 		howto.Join(AddDevice, howto.Or("Alternatively, give one node a head start by setting priority-fencing-delay or pcmk_delay_base")),
 		"with two_node, the nodes may fence each other if they lose contact (fence race)").
-		AsNote(problem.Harmless("it takes a later failure of all links, in which Pacemaker has to fence one of the two in any case"))
+		AsNote(problem.Harmless("every pair with two_node has it, as with pcs, and nothing happens until the nodes lose contact"))
 }
 
 // DropSettledWarnings removes the warning of a fence race if the admin has already dealt with it. Planners cannot know that,

@@ -19,7 +19,7 @@ func found(f *netcheck.Result) []string {
 		if p.Code == problem.CodeLatency && p.Severity() == problem.Warning {
 			continue
 		}
-		all = append(all, fmt.Sprintf("%s %s %s", p.Severity, p.Code, p.Node))
+		all = append(all, fmt.Sprintf("%s %s %s", p.Severity(), p.Code, p.Node))
 	}
 	slices.Sort(all)
 	return all

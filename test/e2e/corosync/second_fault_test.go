@@ -68,9 +68,7 @@ func TestNodeRollbacksUnderASecondFault(t *testing.T) {
 			s.T.Logf("%s, second fault on %s: %t\n%v", kind.change, victim, hasSecondFault, r)
 
 			if r.Code == cli.ExitPartial {
-				if line := firstCommandOf(r.Err); line != "" && s.RunLine(line).Text != "" {
-					s.T.Errorf("the first command fails: %s", line)
-				}
+				followFirstCommand(s, r.Err)
 			}
 			s.Await("the cluster is healthy", func() bool { return isHealthyButForItsKey(s) })
 
@@ -83,6 +81,16 @@ func TestNodeRollbacksUnderASecondFault(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// followFirstCommand runs the first command in an error. If that is status, it also runs the first command that status prints.
+func followFirstCommand(s *site.Site, output string) {
+	switch line := firstCommandOf(output); {
+	case strings.HasSuffix(line, " status"):
+		followStatus(s, strings.Fields(strings.TrimSuffix(line, "status"))[1:]...)
+	case line == "" || s.RunLine(line).Text != "":
+		s.T.Errorf("the first command fails: %q", line)
 	}
 }
 

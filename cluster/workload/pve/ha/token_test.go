@@ -51,7 +51,7 @@ func tokenVerdict(t *testing.T, p *node.Plan, err error) string {
 		ps = p.Notes
 	}
 	if i := slices.IndexFunc(ps, func(p problem.Problem) bool { return p.Code == problem.CodeHATimeout }); i >= 0 {
-		return fmt.Sprint(ps[i].Severity, ": ", ps[i])
+		return fmt.Sprint(ps[i].Severity(), ": ", ps[i])
 	}
 	if err != nil {
 		t.Fatal(err)
