@@ -73,13 +73,13 @@ systemctl is-enabled sbd corosync pacemaker; true`
 printf '[Service]\nExecStartPre=/bin/grep -q debian /etc/corosync/corosync.conf\n' >/run/systemd/system/corosync.service.d/test.conf
 systemctl daemon-reload`)
 	before := s.On("n4", state)
-	says(cli.ExitFailed, []string{"add", "n4"}, "systemctl start corosync failed")
+	says(cli.ExitFailed, []string{"add", "n4", "--accept", "two-node:sbd"}, "systemctl start corosync failed")
 	if diff := cmp.Diff(before, s.On("n4", state)); diff != "" {
 		t.Errorf("the rollback has not restored n4 (-before +after):\n%s", diff)
 	}
 	s.On("n4", "rm -f /run/sbd-options /run/systemd/system/corosync.service.d/test.conf && systemctl daemon-reload")
 
-	says(cli.ExitOK, []string{"add", "n4"}, "pcs host auth n4")
+	says(cli.ExitOK, []string{"add", "n4", "--accept", "two-node:sbd"}, "pcs host auth n4")
 	prints("runuser -u hacluster cat /etc/pacemaker/authkey", key)
 	prints("stat -c '%U:%G %a' /etc/pacemaker/authkey; cat /etc/pacemaker/authkey.bak", "hacluster:haclient 400\nits own")
 	prints("cat /run/sbd-options /etc/default/sbd.bak", "-n n4\n# as installed\n")
@@ -98,7 +98,7 @@ systemctl daemon-reload`)
 printf 'Package: fence-agents\nStatus: install ok installed\nArchitecture: all\nVersion: 1\n\n' >>/var/lib/dpkg/status`)
 	says(cli.ExitOK, []string{"add", "n4", "--prepare", "--dry-run"}, "install fence-agents")
 	s.On("n1", "cp /run/status /var/lib/dpkg/status")
-	says(cli.ExitOK, []string{"add", "n4", "--prepare", "--wait=false"}) // the first election takes 20 s
+	says(cli.ExitOK, []string{"add", "n4", "--prepare", "--wait=false", "--accept", "two-node:sbd"}) // the first election takes 20 s
 	prints("nft list ruleset | grep -cE 'tcp dport (2224|3121|21064) accept'", "3\n")
 	prints("systemctl is-active pacemaker; systemctl is-enabled pacemaker", "active\ndisabled\n")
 }
