@@ -136,7 +136,6 @@ func syncsStopped(s *site.Site) {
 	edit(s, "n1", 1100, version)
 	edit(s, "n2", 1100, version)
 	s.On("n1", "corosync-cfgtool -R")
-	s.Must(1, "-H", "n1", "start", "n3")
 	s.On("n3", "head -c 256 /dev/zero >/etc/corosync/authkey")
 	s.Must(0, "-H", "n1", "conf", "sync")
 	if conf(s, "n3") != conf(s, "n1") {
@@ -228,7 +227,7 @@ func changesTransport(s *site.Site) {
 	if r := edits(s, udpu, "--restart"); r.Code != cli.ExitUsage || !strings.Contains(r.Err, "--yes") {
 		t.Errorf("all nodes are stopped unasked: %v", r)
 	}
-	if r := edits(s, udpu, "--restart", "--yes"); r.Code != cli.ExitOK {
+	if r := edits(s, udpu, "--restart", "--yes", "--accept", "config-invalid:unencrypted"); r.Code != cli.ExitOK {
 		t.Fatalf("to udpu: %v", r)
 	}
 	if st := s.Status("-H", "n1"); st.Cluster.Transport != "udpu" || st.Cluster.Links != 1 || len(st.Problems) > 0 {

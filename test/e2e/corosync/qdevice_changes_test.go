@@ -50,7 +50,7 @@ func TestNodeQuorumDeviceSurvivesLosses(t *testing.T) {
 	changeKeepingQuorum(s, two, "add", "n3", "n4")
 	voting(s, "n1", "n2", "n3", "n4")
 	lose(s, "n4", "n1", "n2", "n3")
-	s.KeepQuorum(func() { // with its old nodelist, n4 would keep the arbiter from deciding, so it is not locked out, and the key stays
+	s.KeepQuorum(func() { // with its old nodelist, n4 would keep the arbiter from deciding, and the key stays
 		s.Must(cli.ExitBad, "-H", "n1", "delnode", "n3", "--accept", "owed:n4")
 	}, two...)
 	if left := s.On("n3", "ls /etc/corosync/qdevice/net; systemctl is-active corosync-qdevice corosync; true"); left != "nssdb.bak\ninactive\ninactive\n" {
@@ -72,7 +72,7 @@ func TestNodeQuorumDeviceLeavesTheLastNodeQuorate(t *testing.T) {
 	s.On("n2", "echo DefaultStartLimitIntervalSec=0 >>/etc/systemd/system.conf")
 	lose(s, "n3", "n1", "n2")
 	lose(s, "n2", "n1")
-	s.KeepQuorum(func() { // the arbiter could vote for n2, so it is not locked out, and the key stays
+	s.KeepQuorum(func() { // the arbiter could vote for n2, and the key stays
 		s.Must(cli.ExitBad, "--yes", "-H", "n1", "delnode", "--offline", "n3", "--accept", "owed:n2")
 	}, "n1")
 	// n2 has its old file, so corosync ends there when it meets n1. corosync-qdevice starts it again and again.

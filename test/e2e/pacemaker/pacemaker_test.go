@@ -71,7 +71,7 @@ func TestNodePacemaker(t *testing.T) {
 	run("restart", func(s *site.Site) {
 		dc := s.Status().Pacemaker.DC
 		s.On("n2", dependentUnits)
-		r := asPredicted(s, "restart", "--all", acceptDB)
+		r := endsAsPredicted(s, cli.ExitBad, "restart", "--all", acceptDB) // one unit stays down
 		s.Mentions(r, "warning: n2: broken.service was running before but did not start again")
 		checkDependents(s, "n2", "direct indirect paced eager")
 		if !strings.Contains(r.Err, "node 3 of 3: restart corosync and Pacemaker on "+dc) {

@@ -85,7 +85,7 @@ func (s *foreignSite) changesWhileANodeIsOff() {
 	run(cli.ExitOK, "link", "add", "1", "--network", s.Net(1).String(), "--address", third.Name+"="+s.Node(third.Name).Addr(1).String())
 
 	s.Try(s.Node(third.Name).Boot(s.T.Context()))
-	s.Await("Pacemaker runs on the node that is locked out", func() bool {
+	s.Await("Pacemaker runs on the node that has missed the changes", func() bool {
 		return s.On(third.Name, "systemctl is-active pacemaker; true") == "active\n"
 	})
 	run(cli.ExitOK, "conf", "sync")
