@@ -67,7 +67,7 @@ func checkSlowNodeIsNotDead(s *site.Site) {
 	defer cancel()
 	n3 := s.Node("n3")
 	s.Try(n3.Firewall(ctx, "iifname { link0, link1 } drop"), n3.Delay(ctx, 6*time.Second))
-	s.Says(s.Must(cli.ExitFailed, "delnode", "--offline", "n3", "--yes"), "slow to respond")
+	s.Says(s.Must(cli.ExitFailed, "delnode", "--offline", "n3", "--yes"), "not-offline:n3")
 	s.Says(s.Must(cli.ExitFailed, "delnode", "--offline", "n3", "--yes", "--connect-timeout", "8s"), "the node is up") // enough only for TCP
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
+	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
 )
@@ -106,7 +107,7 @@ func TestNodeLinks(t *testing.T) {
 	net := func(i int) string { return s.Net(i).String() }
 	s.Must(0, append(append([]string{"create", "prod"}, s.Names()...), "--link", net(0), "--token", "1000")...)
 	s.On("n2", "sed -i '/ name: n/d; s/^nodelist {/# The rack by the window.\\n&/' "+node.ConfPath)
-	s.Must(0, "-H", "n1", "conf", "sync", "--from", "n2")
+	s.Must(cli.ExitBad, "-H", "n1", "conf", "sync", "--from", "n2")
 	watchers := s.Watch(s.Names()...)
 
 	// Without names they are dialled at their addresses, to which the admin has no route.
