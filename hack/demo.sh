@@ -42,7 +42,7 @@ show 0 delnode n4 n5
 heading "Cut the power to n3, and add n4 while n3 is dead; the cluster keeps its quorum throughout"
 fault kill n3
 await 60 votes 2
-show 0 add n4 --connect-timeout 2s
+show 0 add n4 --connect-timeout 2s --accept owed:n3
 
 heading "Remove the dead node"
 show 0 delnode --offline n3 --yes --connect-timeout 2s

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/cluster/node"
+	"clusterctl/cluster/problem"
 	"clusterctl/internal/cli"
 	"clusterctl/test/e2e/site"
 	"clusterctl/test/lab"
@@ -230,4 +231,29 @@ func TestNodeThatMissesARollbackReturnsInOneCommand(t *testing.T) {
 	}
 	followStatus(s, "-H", "n1")
 	s.GoodStatus("-H", "n1")
+}
+
+//suite:containers 60s
+func TestNodeOnlyALockedOutNodeIsBlamed(t *testing.T) {
+	t.Parallel()
+	s := site.New(t, lab.Options{Nodes: 3, Links: 1})
+	createOnly(s, s.Names()...)
+	killNodes(s, "n3")
+	s.SeesMembers("n1", 2)
+	s.Must(cli.ExitOK, "-H", "n1", "--connect-timeout", "3s", "key", "rotate", "--accept", "second-quorum:n3")
+	bootUntilStarted(s, "n3")
+
+	if r := s.Shows(cli.ExitFailed, "-H", "n1", "conf", "set", "totem.token", "1100"); strings.Count(r.Err, "error:") != 1 {
+		t.Error("a change has several errors")
+	}
+
+	killNodes(s, "n2")
+	s.SeesMembers("n1", 1)
+	isAboutKey := func(p problem.Problem) bool { return p.Code == problem.CodeKeyDrift }
+	if ps := s.Status("-H", "n1", "--connect-timeout", "3s").Problems; slices.ContainsFunc(ps, isAboutKey) {
+		t.Errorf("status reports %v", ps)
+	}
+	if line := followStatus(s, "-H", "n1", "--connect-timeout", "3s"); !strings.HasSuffix(line, "start n3") || !s.MembersOf("n3").Quorate {
+		t.Errorf("%q has not brought n3 back", line)
+	}
 }

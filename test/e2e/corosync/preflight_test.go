@@ -30,6 +30,7 @@ func refusesUnchanged(s *site.Site, command string, texts ...string) {
 }
 
 //suite:containers 50s ci
+//suite:runs restart
 func TestNodePreflight(t *testing.T) {
 	t.Parallel()
 	s := site.New(t, lab.Options{Nodes: 3, Links: 2})

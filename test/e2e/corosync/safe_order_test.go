@@ -32,10 +32,10 @@ func TestNodeAddAndRemoveBesideADeadNode(t *testing.T) {
 	two := []string{"n1", "n2"}
 	lose(s, "n3", two...)
 
-	changeKeepingQuorum(s, two, "add", "n4", "--connect-timeout", "2s")
+	changeKeepingQuorum(s, two, "add", "n4", "--connect-timeout", "2s", "--accept", "owed:n3")
 	countsVotes(s, 3, 4, "n1", "n2", "n4")
 
-	changeKeepingQuorum(s, two, "delnode", "n4", "--connect-timeout", "2s")
+	changeKeepingQuorum(s, two, "delnode", "n4", "--connect-timeout", "2s", "--keep-key")
 	countsVotes(s, 2, 3, two...)
 
 	s.Must(cli.ExitFailed, "delnode", "n2", "--connect-timeout", "2s") // without fencing, n1 gets no two_node to do without n3

@@ -39,7 +39,7 @@ func TestNodeRollbacksUnderASecondFault(t *testing.T) {
 		steps         int
 	}{
 		{members: []string{"n1", "n2"}, change: "add " + spec("n3"), steps: 10},
-		{members: []string{"n1", "n2"}, first: addDevice, change: "add " + spec("n3"), steps: 10},
+		{members: []string{"n1", "n2"}, first: addDevice, change: "add --accept-new-host-keys " + spec("n3"), steps: 12},
 		{members: []string{"n1", "n2"}, change: addDevice, steps: 8},
 		{members: site.ThreeNodes, change: "add " + spec("n4"), steps: 10},
 		{members: site.ThreeNodes, change: "delnode n3", steps: 10},
@@ -50,6 +50,9 @@ func TestNodeRollbacksUnderASecondFault(t *testing.T) {
 		s.Subtest(fmt.Sprint("round ", i), func(s *site.Site) {
 			s.Try(os.RemoveAll(filepath.Join(s.Home(), ".config")))
 			createOnly(s, lists.Map(kind.members, spec)...)
+			for _, name := range lists.Without(s.Names(), kind.members) {
+				s.On(name, "systemctl stop corosync") // the watch would count the quorum of Debian's standalone corosync
+			}
 			if kind.first != "" {
 				s.Must(cli.ExitOK, strings.Fields(kind.first)...)
 			}
@@ -68,7 +71,8 @@ func TestNodeRollbacksUnderASecondFault(t *testing.T) {
 			s.T.Logf("%s, second fault on %s: %t\n%v", kind.change, victim, hasSecondFault, r)
 
 			if r.Code == cli.ExitPartial {
-				followFirstCommand(s, r.Err)
+				_, failure, _ := strings.Cut(r.Err, "✗") // the plan's warnings come before it
+				followFirstCommand(s, failure)
 			}
 			s.Await("the cluster is healthy", func() bool { return isHealthyButForItsKey(s) })
 
@@ -84,13 +88,15 @@ func TestNodeRollbacksUnderASecondFault(t *testing.T) {
 	}
 }
 
-// followFirstCommand runs the first command in an error. If that is status, it also runs the first command that status prints.
+// followFirstCommand runs the first command in an error. If that only diagnoses, the repair at the end of the error runs too.
 func followFirstCommand(s *site.Site, output string) {
-	switch line := firstCommandOf(output); {
-	case strings.HasSuffix(line, " status"):
-		followStatus(s, strings.Fields(strings.TrimSuffix(line, "status"))[1:]...)
-	case line == "" || s.RunLine(line).Text != "":
-		s.T.Errorf("the first command fails: %q", line)
+	line := firstCommandOf(output)
+	if strings.HasSuffix(line, " status") || strings.HasSuffix(line, " doctor") {
+		s.Shows(cli.ExitBad, strings.Fields(line)[1:]...)
+		line = firstCommandOf(output[strings.LastIndex(output, "\nclusterctl: "):])
+	}
+	if line == "" || s.RunLine(line).Text != "" {
+		s.T.Fatalf("the first command fails: %q", line)
 	}
 }
 

@@ -40,7 +40,7 @@ func checkDependents(s *site.Site, node, want string) {
 // On a cluster that pcs has made, with fencing enabled, resources move as predicted and no node is fenced.
 //
 //suite:containers 170s
-//suite:runs restart, drain, undrain
+//suite:runs drain, undrain
 func TestNodePacemaker(t *testing.T) {
 	t.Parallel()
 	s := site.NewFenced(t, lab.Options{Nodes: 3, Links: 1})
