@@ -179,7 +179,9 @@ func (c *Client) tryPlannedPowerOff(ctx context.Context, t *Task, nodes map[stri
 	defer cancel()
 	stopWatching := context.AfterFunc(planCtx, func() { _ = handOver() }) // the executor may take a while to return
 
-	err := c.executeTask(planCtx, t, nodes)
+	hurried := *c
+	hurried.LeftUndone = nil // the job is to switch the nodes off in time, whichever step fails
+	err := hurried.executeTask(planCtx, t, nodes)
 	stopWatching()
 	if err == nil {
 		return nil

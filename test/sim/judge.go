@@ -112,7 +112,7 @@ func (p *player) oneKey(conf *config) {
 			keys[m.File(node.KeyPath)] = true
 		}
 	}
-	is := keys[string(newKey)]
+	is := keys[string(newKey)] || slices.ContainsFunc(p.plannedKeys, func(key string) bool { return keys[key] })
 	switch old := keys[string(clusterKey)]; {
 	case len(keys) > 1 || conf.text != "" && old == is:
 		p.Trouble("the nodes have different keys, or none that was given")

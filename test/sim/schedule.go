@@ -170,9 +170,11 @@ type player struct {
 	after  []string          // one for each who planned it
 	shared []string          // ... datacenter.cfg, "" when it is left as it is
 	rekeys bool              // the key is to change
-	done   bool              // the command was carried out, at once or by op resume
-	synced bool              // ... and what was left of it was put right by another one
-	undone bool              // ... or taken back at once, all of it
+
+	plannedKeys []string // those of the plans; the journals of earlier releases lock out offline nodes with random ones
+	done        bool     // the command was carried out, at once or by op resume
+	synced      bool     // ... and what was left of it was put right by another one
+	undone      bool     // ... or taken back at once, all of it
 
 	plannedFrom map[string]map[string]truth // by admin: the machines as they were when the plan was made
 	requests    map[string]*request         // by admin
@@ -421,6 +423,13 @@ func (p *player) preparePlan(a *Admin, plan *node.Plan, main bool) {
 	p.after = append(p.after, string(finalConf(plan)))
 	p.shared = append(p.shared, finalDatacenter(plan))
 	p.rekeys = plan.Rekeys()
+	for _, s := range plan.Steps {
+		for _, o := range s.Do.Ops {
+			if o.Kind == op.KindNoteKeyVersion {
+				p.plannedKeys = append(p.plannedKeys, string(plan.Blobs[o.Blob]))
+			}
+		}
+	}
 	p.requests[a.name].plan = plan
 	p.pacemaker.notePlan(plan)
 	p.asWalk.notePlan(plan)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -33,7 +34,14 @@ func withScripts(command Command) Command {
 	}
 }
 
-func allowScripts(c *connect.Connector) { answerScripts(c, answerUpgradeScripts) }
+func allowScripts(c *connect.Connector) {
+	answerScripts(c, func(ctx context.Context, to *conn, command ssh.Command) ([]byte, error) {
+		if cmp.Or(command.Args...) == "put_fence_answers" { // a new node stays in standby unless a device covers it
+			return answerForecastScripts(ctx, to, command)
+		}
+		return answerUpgradeScripts(ctx, to, command)
+	})
+}
 
 // answerUpgradeScripts answers the scripts that only read: there is one update, and corosync could start again.
 func answerUpgradeScripts(ctx context.Context, to *conn, c ssh.Command) ([]byte, error) {

@@ -70,7 +70,7 @@ func (f *follower) endNoCluster() {
 func (f *follower) rebootWithCluster(ctx context.Context, start *invocation) bool {
 	isStarted := func(m *Machine) bool { return start.has("--all") || slices.Contains(start.args, m.name) }
 	if slices.ContainsFunc(f.all, func(m *Machine) bool { return m.noClusterWith != "" && isStarted(m) }) {
-		f.runCommand(ctx, parseCommand(Move{"-H", f.host, "conf", "sync"}))
+		_ = f.runCommand(ctx, parseCommand(Move{"-H", f.host, "conf", "sync"})) // it is judged like any other command
 	}
 	return f.rebootWhere(isStarted)
 }

@@ -158,7 +158,7 @@ func (s ConfSpec) checkEdit(v *view.View, rebuild bool) (checkedEdit, error) {
 		return edit, err
 	}
 	checkNoWorse(v, &ps, wanted)
-	if s.Text != nil && v.Conf.Config().Totem.Encrypted() && !wanted.Config().Totem.Encrypted() { // no argument says so
+	if s.Text != nil && hasCipher(v.Conf) && !hasCipher(wanted) { // no argument says so
 		ps.AddHarm(problem.ExposedAccess, problem.CodeConfigInvalid, []string{string(corosyncconf.CodeUnencrypted)}, "",
 			howto.Step("Keep the crypto_cipher and crypto_hash settings"), "the new corosync.conf turns encryption off")
 	}
@@ -403,6 +403,11 @@ func (s ConfSpec) checkAllowed(ps *problem.Problems, changes []corosyncconf.Chan
 		}
 	}
 	return effect
+}
+
+func hasCipher(f *corosyncconf.File) bool {
+	cipher, _ := f.Config().Totem.Crypto()
+	return cipher != "none"
 }
 
 // checkNoWorse refuses a configuration with errors that the present one does not

@@ -197,6 +197,10 @@ func setAllAside(v *view.View, p *node.Plan, names []string) node.Step {
 			do = append(do, op.MoveAside(path).On(name))
 			undo = append(undo, op.RestoreFile(path).On(name))
 		}
+		if v.Node(name).Facts.IsParked { // expected has held it
+			do = append(do, op.ReleaseAllUnits().On(name))
+			undo = append([]op.Op{outofservice.HoldOp(v, []string{name}).On(name)}, undo...)
+		}
 	}
 
 	step := node.Step{

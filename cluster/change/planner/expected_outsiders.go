@@ -11,6 +11,8 @@ import (
 	"clusterctl/cluster/node"
 	"clusterctl/cluster/node/risk"
 	"clusterctl/cluster/problem"
+	"clusterctl/cluster/votes/quorumcheck"
+	"clusterctl/cluster/workload/pacemaker"
 	"clusterctl/internal/howto"
 	"clusterctl/internal/lists"
 )
@@ -82,14 +84,51 @@ func planHoldOfOutsiders(p *node.Plan, v *view.View, part *view.Partition) []nod
 		return steps
 	}
 
-	var found problem.Problems
-	if verdict.Check(&found, v, stop); found.Err() != nil { // this command is for emergencies, so that does not refuse it
+	down := outofservice.For(v, outofservice.Request{Stop: stop}).Down()
+	if obstacle := findObstacleToStop(v, stop, down); obstacle != "" { // this command is for emergencies, so that does not refuse it
 		p.Notes.AddHarm(problem.SecondQuorum, problem.CodeSecondQuorum, stop.Nodes, "",
 			howto.Step("To avoid a split brain, power off "+problem.NamesOrCount(stop.Nodes)+" first"),
-			"corosync is running on %s in another partition, and cannot be stopped safely: %s",
-			problem.NamesOrCount(stop.Nodes), found.Errors()[0].Text())
+			"corosync is running on %s in another partition, and cannot be stopped safely: %s", problem.NamesOrCount(stop.Nodes), obstacle)
 		return steps
 	}
+
 	verdict.Add(&p.Notes, v, p, stop)
-	return append(steps, outofservice.For(v, outofservice.Request{Stop: stop}).Down()...)
+	steps = append(steps, down...)
+	return view.ThenCommit("corosync stays stopped on "+problem.NamesOrCount(stop.Nodes), steps...) // a start could cause a split brain by then
+}
+
+// findObstacleToStop says why the steps of a stop would be refused, or returns "".
+func findObstacleToStop(v *view.View, stop risk.Stop, steps []node.Step) string {
+	var found problem.Problems
+	if verdict.Check(&found, v, stop); found.Err() != nil {
+		return found.Errors()[0].Text()
+	}
+
+	alone := v.NewPlan()
+	alone.Steps = steps
+	if len(v.QuorumModel().CheckPlan(alone).Needing(quorumcheck.Refuse)) > 0 {
+		return "the node that stops last could have quorum by itself"
+	}
+	return ""
+}
+
+// warnOfHeldStart adds the harms of starting nodes that expected has held, while other nodes cannot be read. Quorum has been
+// forced either on the members or on those nodes.
+func warnOfHeldStart(ps *problem.Problems, v *view.View, starting []string) {
+	held := lists.Filter(starting, func(name string) bool { return v.Node(name).Facts.IsParked })
+	unread := view.NamesOf(v.NodesIn(view.Unreadable, view.Unreachable))
+	if len(held) == 0 || len(unread) == 0 {
+		return
+	}
+
+	names := problem.NamesOrCount(unread)
+	remedy := howto.Step("Restore access to " + names + " first, or make sure that corosync is not running there")
+	switch contact := pacemaker.Contact(v); {
+	case !v.IsQuorate():
+		ps.AddHarm(problem.Outage, problem.CodeQuorum, unread, "", remedy, "if %s has quorum because it expects fewer votes, it may lose quorum", names)
+	case contact != nil && contact.Facts.Pacemaker.Fencing && v.QuorumModel().CouldHaveQuorum(slices.Concat(held, unread), true):
+		members := v.NamesIn(view.Partitions(v)[0])
+		ps.AddHarm(problem.Reset, problem.CodeFence, members, "", remedy, "if %s meets only %s, their Pacemaker will fence %s",
+			problem.NamesOrCount(held), names, problem.NamesOrCount(members))
+	}
 }

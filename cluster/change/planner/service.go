@@ -157,6 +157,8 @@ func Start(s ServiceSpec, v *view.View) (*node.Plan, error) {
 		pacemaker.WarnOfStartupFencing(&p.Notes, v, nodes, v.NodesWithout(joined))
 	}
 
+	warnOfHeldStart(&p.Notes, v, node.MemberNames(stopped))
+
 	p.Steps = startSteps(s, v, nodes, stopped, onStarted.Quorate)
 	p.Steps = thenEndSpareVote(v, p.Steps, stopped)
 	if wait := ceph.AwaitRelease(v, nodes); s.All && len(wait) > 0 {

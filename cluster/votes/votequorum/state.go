@@ -150,7 +150,7 @@ func (s State) Members(id ID) []ID {
 func (s State) Partitions() [][]ID {
 	var partitions [][]ID
 	for _, m := range s.machines {
-		if m.partition == m.id {
+		if m.partition != 0 && m.partition == m.id {
 			partitions = append(partitions, s.Members(m.id))
 		}
 	}
