@@ -36,12 +36,11 @@ func splitRollback(s *site.Site, step, on, member string, args ...string) {
 	s.T.Log(&stderr)
 }
 
-//suite:containers 130s
+//suite:containers 170s
 func TestNodeAPairSplitsInTheRollbackOfAnAdd(t *testing.T) {
 	t.Parallel()
 	s := site.New(t, lab.Options{Nodes: 3, Links: 1, Arbiter: true})
 	finish := func(s *site.Site) {
-		s.CutOff()
 		s.Shows(cli.ExitOK, "-H", "n1", "op", "undo", "--yes")
 		s.GoodStatus("-H", "n1")
 	}
@@ -52,6 +51,8 @@ func TestNodeAPairSplitsInTheRollbackOfAnAdd(t *testing.T) {
 		if other := s.MembersOf("n2"); other.Quorate && len(other.Members) > 1 && s.MembersOf("n1").Quorate {
 			s.T.Error("n1 has quorum, and so has n2 with n3")
 		}
+		s.CutOff()
+		s.SeesMembers("n1", 3)
 		finish(s)
 	})
 
@@ -59,6 +60,7 @@ func TestNodeAPairSplitsInTheRollbackOfAnAdd(t *testing.T) {
 		createOnly(s, "n1", "n2")
 		s.Must(cli.ExitOK, "-H", "n1", "qdevice", "add", "q1")
 		splitRollback(s, "[a-z0-9-]*qdevice", "n3", "n2", "-H", "n1", "add", "n3")
+		s.CutOff()
 		finish(s)
 	})
 
