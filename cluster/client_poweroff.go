@@ -253,8 +253,8 @@ func (p *powerOffTimers) isArmed(name string) bool {
 }
 
 func (p *powerOffTimers) warnOf(err error) {
-	for _, cause := range problem.ProblemsOf(err) {
-		p.client.warn(cause.AsNote(problem.Harmless("a node that ends up without any timer fails the command")))
+	for _, note := range asNotes(err, problem.Harmless("a node that ends up without any timer fails the command")) {
+		p.client.warn(note)
 	}
 }
 

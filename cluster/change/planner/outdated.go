@@ -33,7 +33,7 @@ func StartConnected(ctx context.Context, s ServiceSpec, v *view.View, nodes map[
 
 	chosen := ChooseNodes(s, &problem.Problems{}, v, "start") // Start reports what is wrong with the request
 	returning := lists.Filter(outdated, func(n *view.Node) bool { return view.IsAmong(chosen, n.Name) })
-	if left := lists.Without(settledOutdated(v), view.NamesOf(chosen)); len(left) > 0 && !v.IsQuorate() {
+	if left := lists.Without(settledOutdated(v, outdated), view.NamesOf(chosen)); len(left) > 0 && !v.IsQuorate() {
 		return nil, problem.Refusal(problem.CodeBehind, "", advice.HowToUpdate(slices.Concat(view.NamesOf(chosen), left)...),
 			"corosync is running on %s with an outdated corosync.conf, and would keep using it", problem.NamesOrCount(left))
 	}
@@ -77,9 +77,9 @@ func nodesWithNewerFile(v *view.View, version uint64) []*view.Node {
 
 // settledOutdated returns the outdated nodes that would join a current one with their old file. corosync compares versions
 // only when it first meets another node, and these have met each other.
-func settledOutdated(v *view.View) []string {
+func settledOutdated(v *view.View, outdated []*view.Node) []string {
 	current := v.CurrentNode()
-	return view.NamesOf(lists.Filter(v.Outdated(), func(n *view.Node) bool {
+	return view.NamesOf(lists.Filter(outdated, func(n *view.Node) bool {
 		return len(n.Facts.SeenState().Members) > 1 && !v.HaveDifferentKeys([]*view.Node{n, current})
 	}))
 }
