@@ -18,8 +18,8 @@ import (
 // errOnlySlow ends an attempt whose plan has taken a slow node for offline.
 var errOnlySlow = errors.New("the node is up but slow to respond, and the plan assumed that it was offline")
 
-// confirmAbsent gives the full wait to the nodes that have had only the brief one, if they would miss a change, or if the plan
-// is safe only while they are off. If one of them answers, it returns errOnlySlow.
+// confirmAbsent waits the full timeout for the nodes that got only the short one. It does so if they would miss a change, or
+// if the plan is safe only while they are off. If one of them answers, it returns errOnlySlow.
 func (c *Client) confirmAbsent(ctx context.Context, t *Task) error {
 	if t.isAbsenceConfirmed || len(t.Plan.Steps) == 0 {
 		return nil

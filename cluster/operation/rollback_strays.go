@@ -67,7 +67,7 @@ func (s strays) withStopFirst(steps []node.Step) []node.Step {
 	return steps
 }
 
-// acceptedWords returns the consent that the stop needs. A rollback may take back the votes that its operation has brought.
+// acceptedWords returns the consent that the stop needs. A rollback may remove the votes that its operation added.
 func (s strays) acceptedWords() []string {
 	return lists.Map(s.dependents, func(name string) string { return problem.AcceptWord(problem.CodeQuorum, name) })
 }

@@ -5,8 +5,8 @@ import "clusterctl/internal/howto"
 // Reason says why nothing can come of a note. It is for whoever reads the code, and is never printed.
 type Reason struct{ why string }
 
-// Harmless returns the reason why a problem loses no data, causes no second quorum, outage or reset, lets no work run twice,
-// exposes no access, and leaves no part of the job undone.
+// Harmless returns the reason why a problem is only a note. Such a problem causes no harm of any HarmKind,
+// and leaves no part of the job undone.
 func Harmless(why string) Reason { return Reason{why} }
 
 // AsNote returns the problem as a warning that needs no consent, and does not change the exit code.

@@ -41,7 +41,7 @@ func (b builder) protectTasks(name string) []node.Step {
 	return view.InPhase(wait.What, wait, b.step(name+"-guests", node.ClassPrepare, "check that no new guests have arrived on %s", check))
 }
 
-// migrationActs wait for the migrations that involve nodes, in a rollback that must go on even if the wait fails.
+// migrationActs wait for the migrations that involve nodes, in a rollback that must continue even if the wait fails.
 func migrationActs(v *view.View, nodes []string) (acts []node.Act) {
 	for _, step := range TaskSteps(v, risk.Stop{Purpose: risk.Disconnect, Nodes: nodes}) {
 		step.Do.Soft = true

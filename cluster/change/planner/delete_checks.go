@@ -54,7 +54,7 @@ func findLeaving(v *view.View, ps *problem.Problems, s DeleteSpec) []*view.Node 
 	return leaving
 }
 
-// checkNoRivalLeft objects if one of the nodes that are removed as dead is up, and they could have quorum by themselves.
+// checkNoRivalLeft objects if one of the nodes that are removed as dead is up, and they could have quorum on their own.
 // No later command would see that split brain. A machine with another host key has been reinstalled, and is harmless.
 func checkNoRivalLeft(v *view.View, ps *problem.Problems, leaving []*view.Node, s DeleteSpec) {
 	unread := lists.Filter(leaving, func(n *view.Node) bool { return !n.IsRead() })

@@ -137,7 +137,7 @@ func (r *rollout) rollbackReload(c confChange, members []node.Member, first []op
 	return act
 }
 
-// undoVotesFirst returns the acts that take back the votes of a third node or a quorum device before the rollback restores
+// undoVotesFirst returns the acts that remove the votes of a third node or a quorum device before the rollback restores
 // two_node. If one reload did both and reached only one side of a split, that side would have quorum by two_node, and the
 // other by the old votes. The acts are a precaution, which the rollback skips if quorum needs those votes by then.
 func (r *rollout) undoVotesFirst(c confChange) ([]node.Act, error) {

@@ -210,7 +210,7 @@ func (w *Watch) FindServicesDown(ctx context.Context) (ps problem.Problems) {
 // WarnOfOutages warns of the services that are still down at the end of op undo.
 func (w *Watch) WarnOfOutages() { w.WarnOf("warning: ", w.recovery.downProblems()) }
 
-// leaveUndone warns of a part of the job that the run goes on without. It adds that to the plan's notes, where the caller
+// leaveUndone warns of a part of the job that the run has to skip. It adds that to the plan's notes, where the caller
 // of the executor finds it after a success.
 func (w *Watch) leaveUndone(ps problem.Problems) {
 	undone := problem.Problems(lists.Map(ps, problem.Problem.AsUndone))

@@ -38,7 +38,7 @@ func CheckCorosyncStop(ps *problem.Problems, n *view.Node) {
 }
 
 // WarnOfDisabledSBD adds the harm of a node that would return without the sbd on which its fencing relies.
-// An admin who is removing sbd has changed the CIB first.
+// If sbd is being removed on purpose, the CIB no longer relies on it.
 func WarnOfDisabledSBD(ps *problem.Problems, n *view.Node) {
 	f := n.Facts
 	if !runsSBD(f) || f.Units["sbd"].Enabled || f.Pacemaker == nil || !f.Pacemaker.Fencing {

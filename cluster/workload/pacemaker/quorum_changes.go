@@ -98,7 +98,7 @@ func FencedAfterStop(v *view.View, stopping []string) []string {
 	return lists.Without(v.Names(), v.NamesIn(view.Partitions(v)[0]))
 }
 
-// warnOfRollback adds the harm of a rollback that would start Pacemaker anew while nodes are away.
+// warnOfRollback adds the harm of a rollback that would restart Pacemaker while nodes are offline.
 func warnOfRollback(ps *problem.Problems, v *view.View, p *node.Plan) {
 	away := FencedAfterStop(v, nodesWith(p.StepActs(), op.StopsPacemaker))
 	startsOnlyInRollback := len(nodesWith(p.UndoActs(), op.StartsPacemaker)) > 0 && len(nodesWith(p.StepActs(), op.StartsPacemaker)) == 0
